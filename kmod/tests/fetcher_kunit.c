@@ -17,6 +17,7 @@
 #include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "broker/replica_follow.h"
+#include "codec/crc32c.h"
 #include "codec/proto/proto.h"
 #include "codec/record.h"
 #include "control/fetcher_ops.h"
@@ -78,6 +79,9 @@ struct kbr_lnk_test {
  * @local_start: if not 0, the partition is tiered, and the leader's disk begins here
  * @remote_end: with @local_start
  * @floor_lost: with @local_start: the leader does not know its floor, and @start is 0
+ * @history: with @local_start: the leader's history, or NULL below level 10
+ * @omits: the response has only the checksum of @history
+ * @prior_epoch: with @history: the epoch before @local_start
  * @records: what comes, NULL null
  * @len: bytes of it
  */
@@ -95,6 +99,9 @@ struct kbr_lnk_answer {
 	s64 local_start;
 	s64 remote_end;
 	bool floor_lost;
+	const char *history;
+	bool omits;
+	s32 prior_epoch;
 	const void *records;
 	size_t len;
 };
@@ -205,11 +212,19 @@ static void kbr_lnk_put_part(const struct kbr_lnk_answer *answer, struct kbr_wir
 		kbr_put_tags(w);
 	}
 	if (answer->local_start) {
-		kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
+		const char *history = answer->history;
+		size_t len = history && !answer->omits ? strlen(history) : 0;
+
+		kbr_put_tag(w, KBR_TAG_FETCH_TIER, (history ? 5 : 4) * sizeof(s64) + len);
 		kbr_put_s64(w, answer->local_start);
 		kbr_put_s64(w, answer->remote_end);
 		kbr_put_s64(w, 100 * answer->remote_end);
 		kbr_put_s64(w, answer->floor_lost ? -1 : answer->start);
+		if (!history)
+			return;
+		kbr_put_s32(w, answer->prior_epoch);
+		kbr_put_s32(w, kbr_crc32c(0, history, strlen(history)));
+		kbr_put_raw(w, history, len);
 	}
 }
 
@@ -1055,6 +1070,74 @@ static void kbr_lnk_test_tier_copy(struct kunit *test)
 	kbr_lnk_end(lt);
 }
 
+/* No record leaves a follower's disk without the history that names its object. */
+static void kbr_lnk_test_tier_history(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+	struct kbr_log *log = &lt->part->log;
+	s64 offset;
+
+	for (offset = 0; offset < 10; offset += 2)
+		kbr_lnk_batch(lt, offset, 2, 5);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, 0, 10), 0);
+	answer.hw = 10;
+	answer.local_start = 6;
+	answer.remote_end = 6;
+	answer.history = "first";
+	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
+	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "first", 5));
+
+	/* A new leader does not know all the objects that this log depends on. */
+	kbr_lnk_elect(lt, 2);
+	answer.local_start = 2;
+	answer.remote_end = 4;
+	answer.history = "second";
+	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
+	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "first", 5));
+	answer.remote_end = 8;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
+	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "second", 6));
+
+	answer.local_start = 8;
+	answer.history = "third";
+	answer.omits = true;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
+	kbr_lnk_end(lt);
+}
+
+/* A new replica learns the epoch before its start, and is cut if a later leader lacks it. */
+static void kbr_lnk_test_tier_epoch(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+	struct kbr_replica_position pos;
+
+	answer.error = kbr_error_to_kafka(-ERANGE);
+	answer.hw = 100;
+	answer.local_start = 100;
+	answer.remote_end = 100;
+	answer.history = "first";
+	answer.prior_epoch = 3;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 100);
+	KUNIT_ASSERT_EQ(test, kbr_replica_get_position(lt->part, &pos), 0);
+	KUNIT_EXPECT_EQ(test, pos.last_epoch, 3);
+
+	kbr_lnk_elect(lt, 2);
+	answer.error = 0;
+	answer.diverges = true;
+	answer.diverging = (struct kbr_replica_diverging) { .epoch = 2, .end = 120 };
+	answer.local_start = 40;
+	answer.remote_end = 40;
+	answer.history = "second";
+	answer.prior_epoch = 2;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 40);
+	KUNIT_EXPECT_EQ(test, lt->part->log.history.sum, kbr_crc32c(0, "second", 6));
+	KUNIT_ASSERT_EQ(test, kbr_replica_get_position(lt->part, &pos), 0);
+	KUNIT_EXPECT_EQ(test, pos.last_epoch, 2);
+	kbr_lnk_end(lt);
+}
+
 /* The partition is forgotten in the Fetch that goes out: read as the leader reads it. */
 static bool kbr_lnk_forgets(struct kbr_lnk_test *lt)
 {
@@ -1854,6 +1937,8 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_own_start),
 	KUNIT_CASE(kbr_lnk_test_tier),
 	KUNIT_CASE(kbr_lnk_test_tier_copy),
+	KUNIT_CASE(kbr_lnk_test_tier_history),
+	KUNIT_CASE(kbr_lnk_test_tier_epoch),
 	KUNIT_CASE(kbr_lnk_test_throttled),
 	KUNIT_CASE(kbr_lnk_test_retry),
 	KUNIT_CASE(kbr_lnk_test_retry_beside),

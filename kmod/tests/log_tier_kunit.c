@@ -280,6 +280,86 @@ static void kbr_floor_test_restart_below(struct kunit *test)
 	kbr_floor_expect(test, fix, 10, 40);
 }
 
+static void kbr_floor_expect_history(struct kunit *test, const char *wanted)
+{
+	struct fix *fix = test->priv;
+	size_t len;
+	void *buf;
+
+	KUNIT_ASSERT_EQ(test, kbr_log_history_get(&fix->log, &buf, &len), 0);
+	KUNIT_EXPECT_EQ(test, len, strlen(wanted));
+	KUNIT_EXPECT_TRUE(test, len != strlen(wanted) || !memcmp(buf, wanted, len));
+	kvfree(buf);
+}
+
+static void kbr_floor_crash(struct kunit *test, s64 start)
+{
+	struct fix *fix = test->priv;
+
+	KUNIT_ASSERT_EQ(test, fix_crash(fix, 1), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, start, start), 0);
+	kbr_log_tier_open(&fix->log, 0);
+}
+
+/* A history survives a crash. A service that ignores it lets no record leave the disk. */
+static void kbr_floor_test_history(struct kunit *test)
+{
+	struct fix *fix = kbr_floor_fill(test);
+
+	KUNIT_EXPECT_EQ(test, kbr_log_history_set(&fix->log, "", KBROKER_TIER_HISTORY_MAX + 1),
+			-EINVAL);
+	KUNIT_ASSERT_EQ(test, kbr_log_history_set(&fix->log, "first", 5), 0);
+	kbr_floor_crash(test, 0);
+	kbr_floor_expect_history(test, "first");
+	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 1), 0);
+	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_evictable(&fix->log), 0);
+	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50, .flags = KBROKER_TIER_HISTORY), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_evictable(&fix->log), 50);
+}
+
+/* A failing disk refuses a new history. A full one takes it, and loses the old file meanwhile. */
+static void kbr_floor_test_history_faults(struct kunit *test)
+{
+	struct fix *fix = kbr_floor_fill(test);
+
+	KUNIT_ASSERT_EQ(test, kbr_log_history_set(&fix->log, "first", 5), 0);
+	kbr_ram_fail(fix->dir, KBR_RAM_WRITE, 0, 1, -EIO, "tier-history");
+	KUNIT_EXPECT_EQ(test, kbr_log_history_set(&fix->log, "second", 6), -EIO);
+	kbr_floor_expect_history(test, "first");
+
+	kbr_ram_fail(fix->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, "tier-history");
+	KUNIT_EXPECT_EQ(test, kbr_log_history_set(&fix->log, "third", 5), 0);
+	kbr_floor_expect_history(test, "third");
+	KUNIT_EXPECT_FALSE(test, fix_exists(fix, "tier-history"));
+	kbr_ram_heal(fix->dir);
+	kbr_log_history_save(&fix->log);
+	kbr_floor_crash(test, 0);
+	kbr_floor_expect_history(test, "third");
+}
+
+/* A log without local records still knows the epoch of its last one, also after a restart. */
+static void kbr_floor_test_prior_epoch(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 3), 0);
+	kbr_floor_fill(test);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 4), 0);
+	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50), 0);
+	fix->config.local_retention_bytes = 0;
+	kbr_floor_retain(test, 0, 0);
+	kbr_floor_expect(test, fix, 0, 50);
+	kbr_log_stop_leading(&fix->log);
+	KUNIT_EXPECT_EQ(test, kbr_log_epoch_before(&fix->log, 50), 3);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 50, 50), 0);
+	kbr_log_tier_open(&fix->log, 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_epoch_before(&fix->log, 50), 3);
+	kbr_floor_crash(test, 50);
+	KUNIT_EXPECT_EQ(test, kbr_log_epoch_before(&fix->log, 50), 3);
+}
+
 static struct kunit_case kbr_floor_cases[] = {
 	KUNIT_CASE(kbr_floor_test_saved_only),
 	KUNIT_CASE(kbr_floor_test_epochs),
@@ -289,6 +369,9 @@ static struct kunit_case kbr_floor_cases[] = {
 	KUNIT_CASE(kbr_floor_test_reported_start),
 	KUNIT_CASE(kbr_floor_test_first_report),
 	KUNIT_CASE(kbr_floor_test_restart_below),
+	KUNIT_CASE(kbr_floor_test_history),
+	KUNIT_CASE(kbr_floor_test_history_faults),
+	KUNIT_CASE(kbr_floor_test_prior_epoch),
 	{}
 };
 

@@ -40,6 +40,25 @@ static bool covers(const struct kb_tier_object *object, int64_t offset)
 	return object->first <= offset && offset < object->end;
 }
 
+/* May a branch that supersedes @object have lost its own object at @offset? */
+static bool is_hidden(const struct kb_tier_index *index, const struct kb_tier_object *object,
+		      int64_t offset)
+{
+	for (size_t i = 0; i < index->count; i++) {
+		const struct kb_tier_object *later = &index->objects[i];
+
+		if (!later->branch.id || offset >= later->first)
+			continue;
+		for (size_t j = 0; j < index->count; j++)
+			if (index->objects[j].branch.id == later->branch.id &&
+			    (index->objects[j].branch.first <= offset ||
+			     index->objects[j].end <= offset) &&
+			    kb_tier_writer_compare(later->writer, object->writer) >= 0)
+				return true;
+	}
+	return false;
+}
+
 static void check_offset(const struct kb_tier_index *index, int64_t offset)
 {
 	size_t at = kb_tier_index_seek(index, offset), i;
@@ -51,9 +70,9 @@ static void check_offset(const struct kb_tier_index *index, int64_t offset)
 	FUZZ_HOLDS(!chosen || covers(chosen, offset));
 	for (i = 0; i < index->count; i++)
 		if (covers(&index->objects[i], offset))
-			FUZZ_HOLDS(chosen &&
-				   kb_tier_writer_compare(chosen->writer,
-							  index->objects[i].writer) >= 0);
+			FUZZ_HOLDS(chosen ? kb_tier_writer_compare(chosen->writer,
+								   index->objects[i].writer) >= 0 :
+					    is_hidden(index, &index->objects[i], offset));
 	if (offset < INT64_MAX)
 		FUZZ_HOLDS(kb_tier_index_hole(index, offset, offset + 1, &hole) == !chosen);
 }

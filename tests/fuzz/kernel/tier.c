@@ -136,6 +136,28 @@ static void run_report(const void *unused)
 	outcome(ioctl(services[broker].fd ?: -1, KBROKER_TIER_IOC_REPORT, &report));
 }
 
+static void run_history(const void *unused)
+{
+	unsigned int broker = broker_of_step(), own = OWN_SLOT + broker;
+	static unsigned char data[KBROKER_TIER_HISTORY_MAX + 1];
+	const char *topic = ask_text("topic", "t");
+	struct kbroker_tier_history history = {
+		.partition = ask_number("index", "0"),
+		.data = ask_number("unmapped", "0") ? 0 : (uintptr_t)data,
+		.len = ask_range("len", "32", 0, sizeof(data)),
+		.reserved = ask_number("reserved", "0"),
+	};
+
+	memset(data, ask_number("fill", "1"), history.len);
+	memcpy(history.topic_id, topic_id(topic), sizeof(history.topic_id));
+	remember(own, "tiered", topic, strlen(topic));
+	perform("partition-get %u topic=$tiered index=%u", own, history.partition);
+	history.leader_epoch = recall_number(own, "nl.leader-epoch") +
+			       (u64)ask_number("epoch", "0");
+	rules_count(history.len);
+	outcome(ioctl(services[broker].fd ?: -1, KBROKER_TIER_IOC_HISTORY, &history));
+}
+
 bool tier_pump(void)
 {
 	bool more = false;
@@ -163,6 +185,7 @@ void tier_init(void)
 	op_add("tier-job", run_job, NULL, 3);
 	op_add("tier-answer", run_answer, NULL, 4);
 	op_add("tier-report", run_report, NULL, 6);
+	op_add("tier-history", run_history, NULL, 3);
 }
 
 void tier_end(void)

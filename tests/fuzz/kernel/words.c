@@ -67,6 +67,7 @@ static const struct {
 	{ "tls-record:type", NULL, "20 22 23 24" },
 	{ "tls-record:bytes", NULL, "\\x02\\x28 \\x18\\x00\\x00\\x01\\x00 \\x18\\x00\\x00\\x01\\x01" },
 	{ "login:nonce", NULL, "n,x=y n,tokenauth=true n*300" },
+	{ "tier-history:topic", NULL, TOPICS },
 	{ "tier-report:topic", NULL, TOPICS },
 	{ "tier-report:@(*start|*end|expired|overdue)", NULL,
 	  "-1 0 1 5 30 100 $stable-1 $stable+1 4294967296 4611686018427387903" },

@@ -455,6 +455,109 @@ static void test_long_filler(void)
 	CHECK(!batch.records_count && kbr_batch_last_offset(&batch) + 1 == INT64_C(1) << 40);
 }
 
+static uint64_t branch_id(uint32_t generation)
+{
+	return KB_TIER_BRANCH_BIT | generation;
+}
+
+/* The branch that a folder alone shows at @offset: the newest one that has reached beyond it */
+static uint64_t claimant(const struct model *m, int64_t offset)
+{
+	size_t i = m->count;
+
+	while (i--)
+		if (m->objects[i].branch.first <= offset && offset < m->objects[i].end)
+			return m->objects[i].branch.id;
+	return 0;
+}
+
+static void check_history(const struct model *m, const struct kb_tier_index *index,
+			  const uint64_t wanted[OFFSETS])
+{
+	for (int64_t offset = 0; offset < OFFSETS; offset++) {
+		const struct kb_tier_object *object = NULL, *found = NULL;
+		uint64_t id = wanted[offset] ?: claimant(m, offset);
+		size_t i;
+
+		for (i = 0; i < m->count; i++)
+			if (m->objects[i].branch.id == id && m->objects[i].first <= offset &&
+			    offset < m->objects[i].end)
+				object = &m->objects[i];
+		i = kb_tier_index_seek(index, offset);
+		if (i < index->piece_count && index->pieces[i].first <= offset)
+			found = &index->objects[index->pieces[i].object];
+		CHECK(!found == !object);
+		CHECK(!found || (found->branch.id == id && found->first == object->first));
+	}
+}
+
+/* An offset gets the object of its history's branch, or none. A later writer cannot change that. */
+static void test_history(void)
+{
+	struct kb_tier_index added = { 0 };
+	struct kb_tier_history pinned;
+	uint64_t wanted[OFFSETS] = { 0 };
+	struct model m = { 0 };
+	int64_t at, end;
+	void *stored;
+	size_t len;
+
+	make_folder(&m);
+	m.index.history_end = added.history_end = below(OFFSETS + 1);
+	for (int entries = below(8); entries > 0; entries--) {
+		uint64_t id = below(4) ? branch_id(1 + below(5)) : 0;
+
+		at = below(OFFSETS);
+		kb_tier_history_set(&m.index.history, at, id);
+		for (; at < m.index.history_end; at++)
+			wanted[at] = id;
+	}
+	stored = kb_tier_history_encode(&m.index.history, &len);
+	kb_tier_history_decode(&added.history, stored, len);
+	free(stored);
+	for (size_t i = 0; i < m.count; i++) {
+		struct kb_tier_object *object = &m.objects[i];
+
+		object->branch.id = branch_id(object->writer.generation);
+		object->branch.first = i && object[-1].branch.id == object->branch.id ?
+				       object[-1].branch.first : below(object->first + 1);
+		list_object(&m.index, object);
+		kb_tier_index_add(&added, object);
+	}
+	kb_tier_index_build(&m.index);
+	check_history(&m, &m.index, wanted);
+	check_history(&m, &added, wanted);
+
+	kb_tier_index_history(&m.index, 0, OFFSETS, &pinned);
+	for (at = 0; at < OFFSETS; at++) {
+		struct kb_tier_piece hole;
+		bool lost = kb_tier_index_hole(&m.index, at, at + 1, &hole);
+
+		CHECK(kb_tier_history_at(&pinned, at, &end) ==
+		      (wanted[at] ?: lost ? 0 : claimant(&m, at)));
+		CHECK(!wanted[at] || kb_tier_history_agrees(&pinned, &added.history, at, at + 1));
+	}
+	kb_tier_history_free(&pinned);
+	kb_tier_index_free(&added);
+	kb_tier_index_free(&m.index);
+}
+
+static void test_long_history(void)
+{
+	struct kb_tier_history history = { 0 };
+	int64_t end;
+	size_t len;
+
+	for (uint32_t i = 1; i <= 3000; i++)
+		kb_tier_history_set(&history, i, branch_id(i));
+	kb_tier_history_limit(&history);
+	free(kb_tier_history_encode(&history, &len));
+	CHECK(len == KBROKER_TIER_HISTORY_MAX);
+	CHECK(!kb_tier_history_at(&history, 952, &end) && end == 953);
+	CHECK(kb_tier_history_at(&history, 5000, &end) == branch_id(3000));
+	kb_tier_history_free(&history);
+}
+
 int main(int argc, char **argv)
 {
 	unsigned int seeds = argc > 1 ? (unsigned int)atoi(argv[1]) : 1;
@@ -465,6 +568,7 @@ int main(int argc, char **argv)
 	test_size();
 	test_configs();
 	test_long_filler();
+	test_long_history();
 	for (seed = 1; seed <= seeds; seed++) {
 		struct model m = { 0 };
 
@@ -474,6 +578,7 @@ int main(int argc, char **argv)
 		test_pieces(&m);
 		test_saved_end(&m);
 		test_retention(&m);
+		test_history();
 		test_object();
 		kb_tier_index_free(&m.index);
 	}

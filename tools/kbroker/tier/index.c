@@ -148,7 +148,9 @@ static struct claim *find_claims(const struct kb_tier_index *index, size_t *coun
 			at = branch.first;
 		id = branch.id;
 		if (id && at < piece.first)
-			claims[(*count)++] = (struct claim) { { at, piece.first, piece.object }, true };
+			claims[(*count)++] = (struct claim) {
+				{ at, piece.first, piece.object }, .lost = true,
+			};
 		at = MAX(at, piece.end);
 	}
 	qsort(claims, *count, sizeof(*claims), compare_claims);

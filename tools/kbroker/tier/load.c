@@ -123,8 +123,9 @@ static void warn_of_foreign(const struct comparison *c, int64_t end)
 	if (s->told_foreign || stored_end <= end || (!c->foreign && stored_end <= c->turn->log.end))
 		return;
 	s->told_foreign = true;
-	kb_warn("the remote storage has records of %s partition %" PRId32 " between offsets %" PRId64
-		" and %" PRId64 " that the log lacks; the log's own records replace them",
+	kb_warn("the remote storage has records of %s partition %" PRId32
+		" between offsets %" PRId64 " and %" PRId64
+		" that the log lacks; the log's own records replace them",
 		s->topic.name, s->folder.partition, end, stored_end - 1);
 }
 

@@ -107,7 +107,8 @@ static bool is_own(struct referrer *r, int64_t seam)
 	bool own;
 
 	pthread_mutex_lock(&r->all->mutex);
-	own = !kb_tier_replica_load(r->all->nl, r->saved->topic.name, r->folder.partition, &replica);
+	own = kb_tier_replica_load(r->all->nl, r->saved->topic.name, r->folder.partition,
+				   &replica) == KB_OK;
 	pthread_mutex_unlock(&r->all->mutex);
 	seam = MIN(seam, replica.local_start);
 	for (size_t i = kb_tier_index_seek(&r->index, r->part->start);
@@ -115,7 +116,8 @@ static bool is_own(struct referrer *r, int64_t seam)
 		const struct kb_tier_piece *piece = &r->index.pieces[i];
 
 		own = kb_tier_replica_reads(&replica, &r->index.objects[piece->object],
-					    MAX(piece->first, r->part->start), MIN(piece->end, seam));
+					    MAX(piece->first, r->part->start),
+					    MIN(piece->end, seam));
 	}
 	kb_tier_history_free(&replica.history);
 	return own;
