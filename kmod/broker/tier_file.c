@@ -62,7 +62,9 @@ static ssize_t kbr_tier_file_write(struct kiocb *iocb, struct iov_iter *from)
 	if (len > KBR_TIER_ANSWER_MAX) {
 		err = -EINVAL;
 	} else if (len) {
-		data = kvmalloc(len, GFP_KERNEL_ACCOUNT | __GFP_NOWARN);
+		/* User-mode Linux maps each page of vmalloc() with a system call of the host. */
+		data = kvmalloc(len, GFP_KERNEL_ACCOUNT | __GFP_NOWARN |
+				(IS_ENABLED(CONFIG_UML) ? __GFP_RETRY_MAYFAIL : 0));
 		err = !data ? -ENOMEM : copy_from_iter_full(data, len, from) ? 0 : -EFAULT;
 	}
 	if (!err)
