@@ -126,10 +126,12 @@ class Tier(Site):
             self.fault(DESTROYED, "new records stay on the disk")
 
     def judge_unmounted(self):
-        """A store without its owner's file looks unmounted. Readers wait for the operator."""
+        """A store without its owner's file looks unmounted. Uploads wait for the operator."""
         if not comes_true(lambda: logs("tier own"), PATIENCE) or \
                 self.partition()["remote_state"] != "failing":
-            self.fault(SILENT, "nothing says why readers wait")
+            self.fault(SILENT, "nothing says why uploads wait")
+        if self.consume()[1]:
+            self.fault(DESTROYED, "readers wait for the owner's file")
         self.must("tier", "own", "--yes")
 
     def judge(self):

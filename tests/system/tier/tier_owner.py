@@ -147,6 +147,25 @@ def unmounted(service):
     equal("the service goes on when the store is back", cat(device("t")), lines(0, end))
 
 
+def expired(service):
+    """A lifecycle rule has removed the owner's file, which is the oldest one."""
+    end, owner = offsets("t").log_end, pathlib.Path(PLACE, "_tier/owner")
+    text = owner.read_bytes()
+    for what, lost in ("", ()), (", also if the log start was lost", ("log-start-*-checkpoint",)):
+        service.kill()
+        kbroker("broker", "stop")
+        owner.unlink(missing_ok=True)
+        for path in (path for pattern in lost for path in pathlib.Path(DIR).glob(pattern)):
+            path.unlink()
+        start()
+        service.start()
+        in_state("t", "failing")
+        say(comes_true(lambda: not offsets("t").remote_start_unknown) and
+            cat(device("t")) == lines(0, end), f"readers do not need the owner's file{what}")
+    owner.write_bytes(text)
+    in_state("t", "ok")
+
+
 def unmounted_in_use():
     offload("t", 100)
     before = offsets("t").local_start
@@ -216,6 +235,7 @@ def main(service):
         taken_over(service)
         rolled_back()
         unmounted(service)
+        expired(service)
         unmounted_in_use()
         mistyped(service)
         replaced()

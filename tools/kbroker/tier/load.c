@@ -186,6 +186,18 @@ static int compare(struct kb_turn *turn, int term)
 	return 0;
 }
 
+/* Readers need only the objects, also if the owner's file is @lost. Those may be mounted later. */
+static void load_for_readers(struct kb_turn *turn, bool lost)
+{
+	struct kb_session *s = turn->session;
+	bool needs_start = lost && turn->log.start_unknown && turn->log.end;
+
+	if (s->listed && !needs_start && (!lost || s->index.count))
+		return;
+	if (!list(turn) && needs_start && kb_survey_in_touch(turn->nl) && !kb_turn_look(turn))
+		settle_start(turn, false);
+}
+
 /*
  * Readers can use a listing in any case. But only a place that is known to be the right one shows
  * what is lost, and only a broker that is known to lead may choose a generation.
@@ -208,8 +220,7 @@ int kb_turn_load(struct kb_turn *turn)
 	if (err) {
 		char *cause = kb_strdup(kb_store_error());
 
-		if (!s->listed && err != -ENOMEDIUM)
-			list(turn);
+		load_for_readers(turn, err == -ENOMEDIUM || err == -EBADMSG);
 		kb_store_fail(err, "%s", cause);
 		free(cause);
 		return err;
