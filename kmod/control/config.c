@@ -1085,6 +1085,9 @@ int kbr_topic_config_apply(struct kbr_topic_config *config, const struct kbr_bro
 			return err;
 		kbr_config_store(def, config, &value);
 	}
+	/* The broker's default does not compact a tiered topic. */
+	if (config->log.tiered && !kbr_config_set_get(set, "cleanup.policy"))
+		config->log.compact = false;
 	return 0;
 }
 

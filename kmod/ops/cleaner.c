@@ -51,7 +51,7 @@ static bool kbr_cleaner_may(const struct kbr_partition *part)
 {
 	u32 state = kbr_partition_state(part);
 
-	/* The broker's default, or two changes at once, can compact a held or tiered topic. */
+	/* The broker's default can compact a held topic, and two changes at once a tiered one. */
 	return READ_ONCE(part->topic->broker->config.cleaner_enable) && !READ_ONCE(part->topic->config.log.hold) &&
 	       READ_ONCE(part->topic->config.log.compact) && !kbr_topic_gone(part->topic) &&
 	       kbr_partition_opened(part) && !READ_ONCE(part->topic->config.log.tiered) &&

@@ -758,7 +758,9 @@ static int kbr_topic_check_tier(struct kbr_broker *broker, struct kbr_topic *top
 	if (!is && !config->tier_deletes)
 		return kbr_refuse(why, -EINVAL, 0,
 				  "switching remote.storage.enable off deletes the remote records: also set remote.log.delete.on.disable=true, or pause uploads with remote.log.copy.disable=true");
-	if (is && config->log.compact)
+	/* Until a topic is tiered, the broker's default can compact it. */
+	if (is && (config->log.compact || (!was && !kbr_config_set_get(set, "cleanup.policy") &&
+					   READ_ONCE(broker->config.topic.log.compact))))
 		return kbr_refuse(why, -EINVAL, 0,
 				  "a topic cannot have both cleanup.policy=compact and remote.storage.enable");
 	if (!was && !placed)

@@ -3,6 +3,7 @@
 """DeleteRecords and retention free the store, and configs that would lose records are refused."""
 import errno
 import os
+import re
 
 from admin_client import Admin
 from backup_lib import fresh_broker, now_ms
@@ -107,6 +108,25 @@ def switches(name):
     equal("switching off on purpose leaves the local records", cat(path), lines(100, 300))
 
 
+def broker_default(name):
+    def policy():
+        shown = kbroker("topic", "describe", name, "--configs")
+        return re.search(r"^\s*cleanup.policy[\t ]+((?:compact|delete)\S*)?", shown, re.M)[1] or ""
+
+    path = tiered(name)
+    topic("plain")
+    offload(name, 100)
+    for default, left in ("compact,delete", "delete"), ("compact", ""):
+        kbroker("broker", "alter", "--config", f"log.cleanup.policy={default}")
+        equal(f"a tiered topic takes the default {default} without the compaction", policy(), left)
+        alter(name, f"retention.bytes={1 << 30}")
+        offload(name, 100)
+    equal("it can be altered, and takes records without keys", cat(path), lines(0, 300))
+    refused("a topic that the default compacts cannot become tiered", "compact",
+            alter, "plain", "remote.storage.enable=true")
+    kbroker("broker", "alter", "--delete-config", "log.cleanup.policy")
+
+
 def no_store(name):
     fresh_broker()
     refused("tiering needs a store", LOCATION, tiered, name)
@@ -116,7 +136,7 @@ def no_store(name):
 
 def main(_):
     listen()
-    each_part(delete_records, by_time, by_size, held, switches, no_store)
+    each_part(delete_records, by_time, by_size, held, switches, broker_default, no_store)
 
 
 run(main, "offsets.topic.num.partitions=1")
