@@ -271,6 +271,21 @@ static void kbr_log_expire_remote_locked(struct kbr_log *log, s64 finished, s64 
 }
 
 /*
+ * Have the remote records before segment @i expired, although the service cannot list them? They
+ * were appended before its last write, and their timestamps were at most so far ahead of that.
+ */
+static bool kbr_log_unlisted_expired(struct kbr_log *log, const struct kbr_segment_list *list,
+				     unsigned int i, s64 now_ms)
+{
+	u64 ms = (u64)READ_ONCE(log->config->retention_ms) +
+		 READ_ONCE(log->config->timestamp_after_max_ms);
+
+	return kbr_log_tier_is_current(log) && log->tier.state == KBROKER_REMOTE_STATE_FAILING &&
+	       !log->tier.oldest_ms && ms <= S64_MAX &&
+	       kbr_log_has_aged(log, list, i, kbr_log_written_ms(log, list->seg[i]), now_ms, ms);
+}
+
+/*
  * Returns the number of segments at the log's start that are due for deletion. The floor passes
  * those that have expired, and stays below those that only move to remote storage.
  */
@@ -294,6 +309,7 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 				due = total - retention_bytes >= seg->size;
 			/* Remote records that have not expired keep those after them. */
 			if (!due && (!log->tier.active ||
+				     kbr_log_unlisted_expired(log, list, i, now_ms) ||
 				     max(log->tier.floor, 0LL) >= max(seg->base, log->start)))
 				due = kbr_log_is_expired(log, list, i, now_ms, next <= finished);
 			if (due)

@@ -7,15 +7,16 @@ import re
 import select
 import time
 
+from backup_lib import now_ms
 from clock_lib import at_most, simulated
-from device_lib import fails, kbroker, open_
+from device_lib import DIR, fails, kbroker, open_
 from listener_client import Connection, listen
 from s3_lib import error
 from share_client import values_in
 from tap import equal, say
 from tier_client import TIMED_OUT, cat, end_of, fetched, list_offset, start_cat, take_bytes
-from tier_lib import (BUCKET, each_part, fill, first_stored, folder, in_state, lines, numbered,
-                      offload, offloaded, offsets, run_s3, tiered, until)
+from tier_lib import (BUCKET, alter, each_part, fill, first_stored, folder, in_state, lines,
+                      numbered, offload, offloaded, offsets, run_s3, tiered, until)
 from waits import comes_true, wait_for
 
 
@@ -85,6 +86,29 @@ def full(name, _, proxy):
     offloaded(name, end)
 
 
+def restarted(name, service, proxy):
+    """The service cannot list the store, so nothing tells the age of the records there."""
+    ahead = "message.timestamp.after.max.ms"
+    tiered(name, f"{ahead}=0")
+    tiered("future")
+    offload(name, 100)
+    offload("future", 100, timestamp=now_ms() + 1800_000)
+    proxy.fault = lambda *_: error(503, "ServiceUnavailable")
+    service.kill()
+    kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR)
+    service.start()
+    for each in "future", name:
+        failing(each)
+        fill(each, 100, timestamp=now_ms() - 1000)
+        alter(each, "retention.ms=5000")
+    say(comes_true(lambda: offsets(name).local_start == 200),
+        "retention.ms frees the disk after a restart during an outage", offsets(name))
+    equal("but spares a store whose records may be younger", offsets("future").log_start, 0)
+    heal(proxy)
+    say(comes_true(lambda: first_stored(name, BUCKET) is None), "the store is freed afterwards")
+
+
 def hanging(name, service, proxy):
     path, other, conn = tiered(name), tiered("other"), Connection()
     offload(name, 100, 100)
@@ -136,7 +160,7 @@ def unreliable(name, _, proxy):
 
 def main(service, proxy):
     listen()
-    for part in idle, down, full, hanging, unreliable:
+    for part in idle, down, full, hanging, unreliable, restarted:
         each_part(part, given=(service, proxy))
         heal(proxy)
 
