@@ -4,10 +4,11 @@
 import os
 import pathlib
 
-from backup_lib import PLACE, ends_with, fresh_broker, objects as copies
+from backup_lib import PLACE, call, ends_with, fresh_broker, objects as copies
 from device_lib import kbroker
 from hold_lib import OFTEN
-from tap import equal
+from s3_lib import Server, write_config
+from tap import equal, say
 from tier_client import cat
 from tier_lib import (BUCKET, LOCATION, S3_CONFIG, URL, Service, device, fill, keep_local, lines,
                       objects, offload, run_s3, tiered)
@@ -44,6 +45,21 @@ def main(service, proxy):
     equal("and only that requests them", requested(), old)
     ends_with("verify reads the encrypted tier", 0, ("backup", "verify", f"{URL}/secret", *STORE),
               "whole")
+    elsewhere()
+
+
+def elsewhere():
+    """Another server has a bucket of the same name, with a backup but without the tier."""
+    os.makedirs(f"{PLACE}/second/bucket")
+    with Server(f"{PLACE}/second") as server:
+        config = write_config(f"{PLACE}/second.conf", f"http://127.0.0.1:{server.port}")
+        there = f"{URL}/secret", "--s3-config", config, "--key-file", KEY
+        kbroker("backup", *there)
+        fresh_broker(OFTEN)
+        done = call("restore", *there)
+    say(not done.returncode and "attached" not in done.stdout + done.stderr and
+        "are downloaded" in done.stderr, "a restore from there attaches nothing", done.stderr)
+    equal("and has all records", cat(device("t")), lines(0, 350))
 
 
 run_s3(main)

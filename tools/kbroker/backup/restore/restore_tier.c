@@ -160,6 +160,23 @@ static int check_partitions(struct kb_restoring *r, const struct kb_saved_topic 
 	return KB_OK;
 }
 
+/* Another server can have a bucket of the same name. Sets *@why unless a partition has objects. */
+static int check_objects(struct kb_restoring *r, const struct kb_saved_topic *saved, const char *id,
+			 const char **why)
+{
+	const struct kb_tier_index *index;
+
+	for (int32_t p = 0; p < saved->topic.partitions; p++) {
+		struct kb_tier_folder folder = folder_of(r, id, p);
+		int err = kb_listings_get(&r->listings, &folder, &index);
+
+		if (err || index->count)
+			return err ? kb_archive_refuse(err) : KB_OK;
+	}
+	*why = "its tier is not in this place";
+	return KB_OK;
+}
+
 /* Partitions that were added after the backup come back from the tier alone. */
 static int add_partitions(struct kb_restoring *r, struct kb_restore_target *target, const char *id,
 			  int32_t count)
@@ -238,7 +255,8 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 	strcpy(id, known);
 	if (!kb_is_tier_place(r->archive.store, location))
 		why = "the broker's remote storage is in another place";
-	else if (check_tier(r, id, &count, &why) || check_partitions(r, target->saved, id, &why))
+	else if (check_tier(r, id, &count, &why) || check_partitions(r, target->saved, id, &why) ||
+		 (!why && !count && check_objects(r, target->saved, id, &why)))
 		return KB_REFUSED;
 	if (why) {
 		kb_remark("all records of topic %s are downloaded, because %s", target->name, why);
