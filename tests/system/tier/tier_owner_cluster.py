@@ -5,9 +5,10 @@
 """The nodes of a cluster own the store together, and free it only when none needs a tier."""
 import os
 import pathlib
+import re
 import shutil
 
-from backup_lib import as_json
+from backup_lib import PLACE, as_json
 from tap import equal, say
 from tier_lib import Service, fill, folder, in_state, lines, objects, offload, offloaded
 from tier_nodes import all_read, place, run
@@ -39,6 +40,21 @@ def purged(name, nodes):
     place(name, first)
 
 
+def cut_off(name, nodes):
+    place(name, nodes[0])
+    third = nodes[2]
+    meta = pathlib.Path(third.dir, "meta.properties").read_text()
+    mark = pathlib.Path(PLACE, "_tier/nodes", re.search(r"directory.id=(.*)", meta)[1])
+    third.link("down")
+    wait_for(lambda: third.id not in nodes[0].alive())
+    for which in "once", "again":
+        before = mark.read_bytes()
+        say(comes_true(lambda: mark.read_bytes() != before),
+            f"a node without its controller renews its mark {which}, so that a clone sees it")
+    third.link("up")
+    wait_for(lambda: owners(nodes) == [True] * 3)
+
+
 def moved(name, nodes):
     first, second, third = nodes
     place(name, first)
@@ -57,4 +73,4 @@ def moved(name, nodes):
     all_read("no record is lost", name, nodes, lines(0, 200))
 
 
-run(purged, moved)
+run(purged, cut_off, moved)
