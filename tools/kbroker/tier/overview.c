@@ -122,6 +122,27 @@ void kb_tiers_close(struct kb_tiers *tiers)
 		tiers->store->ops->close(tiers->store);
 }
 
+const struct kb_tier_entry *kb_tiers_find_former(const struct kb_tiers *tiers,
+						 const struct kb_tier_entry *tier)
+{
+	const struct kb_tier_entry *other, *namesake = NULL;
+
+	if (tier->use != KB_TIER_IN_USE ||
+	    kb_config_list_find(&tier->user->configs, KB_CONFIG_TIER_ID))
+		return NULL;
+	for (other = tiers->list; other < tiers->list + tiers->count; other++) {
+		if (other == tier || other->freeing || !other->folder->objects)
+			continue;
+		if (other->user == tier->user)
+			return other;
+		/* Only an owner writes the attached topic's id into the description. */
+		if (!other->user && !tier->folder->objects &&
+		    !strcmp(other->name ?: "", tier->name))
+			namesake = other;
+	}
+	return namesake;
+}
+
 static bool matches(const struct kb_tier_entry *tier, const char *pattern)
 {
 	return !strcmp(pattern, tier->folder->id) ||

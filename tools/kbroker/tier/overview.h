@@ -71,6 +71,13 @@ void kb_tiers_close(struct kb_tiers *tiers);
 int kb_tiers_check_choice(const struct kb_tiers *tiers);
 /** kb_tiers_is_chosen() - is there no --topic, or one with this tier's name or id? */
 bool kb_tiers_is_chosen(const struct kb_tier_entry *tier);
+/**
+ * kb_tiers_find_former() - find a tier that the topic of @tier may have used before, or NULL
+ *
+ * An attached topic looks in another folder once it has lost its remote.storage.id.
+ */
+const struct kb_tier_entry *kb_tiers_find_former(const struct kb_tiers *tiers,
+						 const struct kb_tier_entry *tier);
 /** kb_tiers_refuse() - report an error of the store; returns KB_REFUSED */
 int kb_tiers_refuse(int err);
 

@@ -278,9 +278,24 @@ static int check_tier(struct verifying *v)
 	return ret;
 }
 
+static int refuse(const struct kb_tier_entry *former, size_t faulty, size_t checked)
+{
+	char *hint = !former ? NULL :
+		kb_asprintf("%s may have lost its %s; 'kbroker tier attach --as NAME -- %s' %s",
+			    former->name, KB_CONFIG_TIER_ID, former->folder->id,
+			    "makes its former tier readable as another topic");
+	int ret = kb_fail(EBADMSG, hint ?: "put the objects back from a copy of the store, "
+			  "or give up their records with 'kbroker partition delete-records'",
+			  "tiers that are not whole: %zu of %zu", faulty, checked);
+
+	free(hint);
+	return ret;
+}
+
 static int verify(struct verifying *v)
 {
 	const struct kb_tiers *tiers = &v->tiers;
+	const struct kb_tier_entry *former = NULL;
 	size_t checked = 0, faulty = 0;
 	bool has_objects = false;
 	int ret = KB_OK;
@@ -296,6 +311,8 @@ static int verify(struct verifying *v)
 		ret = check_tier(v);
 		checked++;
 		faulty += v->faults > 0;
+		if (v->faults && !former)
+			former = kb_tiers_find_former(tiers, v->tier);
 	}
 	if (kb.json) {
 		kb_json_array_end(&v->js);
@@ -307,9 +324,7 @@ static int verify(struct verifying *v)
 			      "%s/" KB_TIER_OWNER_KEY " is %s", tiers->store->location,
 			      tiers->owner_error == -ENOENT ? "missing" : "damaged");
 	if (faulty)
-		return kb_fail(EBADMSG,
-			       "put the objects back from a copy of the store, or give up their records with 'kbroker partition delete-records'",
-			       "tiers that are not whole: %zu of %zu", faulty, checked);
+		return refuse(former, faulty, checked);
 	if (ret == KB_OK && !checked)
 		kb_remark("%s has no tier to check", tiers->store->location);
 	return ret;
