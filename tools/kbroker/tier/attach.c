@@ -120,7 +120,7 @@ static int choose(const struct kb_restoring *r, struct candidates *all)
 
 /* ---- the plan ---- */
 
-/* The tier has only the configs that the topic had set. These two decide which records stay. */
+/* A description of version 0.6.0 lacks its broker's defaults, so this broker's apply. */
 static void add_defaults(const struct kb_restoring *r, struct kb_config_list *configs)
 {
 	static const char *const names[][2] = {

@@ -75,6 +75,12 @@ static void take_config(const struct kb_nl_msg *msg, void *arg)
 		snprintf(broker->token, sizeof(broker->token), "%s", value);
 	else if (!strcmp(name, "deleted.topic.retention.ms"))
 		broker->deleted_retention_ms = atoll(value);
+	else if (!strcmp(name, "log.retention.ms"))
+		broker->retention.ms = atoll(value);
+	else if (!strcmp(name, "log.retention.bytes"))
+		broker->retention.bytes = atoll(value);
+	else if (!strcmp(name, "log.cleanup.policy"))
+		broker->retention.deletes = strstr(value, "delete");
 }
 
 int kb_broker_view_load(struct kb_nl *nl, struct kb_broker_view *broker)

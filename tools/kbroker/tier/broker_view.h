@@ -15,6 +15,18 @@
 #define KB_CONFIG_TIER_OWNER	"remote.log.storage.owner"
 
 /**
+ * struct kb_retention - a broker's defaults of the configs that decide which records stay
+ * @ms: of retention.ms
+ * @bytes: of retention.bytes
+ * @deletes: that of cleanup.policy has "delete"
+ */
+struct kb_retention {
+	int64_t ms;
+	int64_t bytes;
+	bool deletes;
+};
+
+/**
  * struct kb_broker_view - a running broker
  * @origin: the id of its cluster, or else of its directory
  * @directory_id: the id of its directory
@@ -22,6 +34,7 @@
  * @token: its remote.log.storage.owner, or ""
  * @started_ms: when it has started
  * @deleted_retention_ms: its deleted.topic.retention.ms; negative for no limit
+ * @retention: its defaults for topics
  * @clustered: it is a node of a cluster
  * @in_touch: it is standalone, or hears from its controller and has all topics
  */
@@ -32,6 +45,7 @@ struct kb_broker_view {
 	char token[KB_TIER_NAME_SIZE];
 	int64_t started_ms;
 	int64_t deleted_retention_ms;
+	struct kb_retention retention;
 	bool clustered;
 	bool in_touch;
 };

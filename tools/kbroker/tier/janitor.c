@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The janitor; see janitor.h. Each node of the owner has one. It lists the store when it starts and
- * once a day, and otherwise makes requests only when the broker's topics change.
+ * once a day, and otherwise makes requests only when the topics or their retention change.
  *
  * It frees a folder if all of this is true:
  *
@@ -101,7 +101,8 @@ struct waiting {
  * @keep: the backups in the place
  * @term: the term to which @wards belong
  * @broker: the broker at the last look
- * @topics: its topics then
+ * @topics: its topics at the last complete look
+ * @retention: its defaults then
  * @has_looked: there was such a look
  * @wards: the folders
  * @list_ms: when to list the store again
@@ -120,6 +121,7 @@ struct kb_janitor {
 	char term[KB_TIER_TERM_SIZE];
 	struct kb_broker_view broker;
 	struct kb_topics_view topics;
+	struct kb_retention retention;
 	bool has_looked;
 	struct ward *wards;
 	int64_t list_ms;
@@ -163,7 +165,8 @@ static int remove_tombstone(struct kb_janitor *janitor, const char *id)
 	return kb_tombstone_remove(janitor->store, id);
 }
 
-static int admit(struct kb_janitor *janitor, const struct kb_topics_view *topics, const char *id)
+static int admit(struct kb_janitor *janitor, const struct kb_broker_view *broker,
+		 const struct kb_topics_view *topics, const char *id)
 {
 	const struct kb_topic *topic;
 	enum kb_tier_use use = kb_topics_view_use(topics, id, NULL, &topic);
@@ -178,17 +181,18 @@ static int admit(struct kb_janitor *janitor, const struct kb_topics_view *topics
 	ret = remove_tombstone(janitor, id);
 	if (ret || use == KB_TIER_CONFLICT)
 		return ret;
-	return kb_topic_file_write(janitor->store, id, topic, term);
+	return kb_topic_file_write(janitor->store, id, topic, &broker->retention, term);
 }
 
 int kb_janitor_admit(struct kb_janitor *janitor, const char *tier_id)
 {
 	struct kb_topics_view topics = { 0 };
+	struct kb_broker_view broker;
 	struct kb_nl nl = { 0 };
-	int err = kb_topics_view_load(&nl, &topics);
+	int err = kb_broker_view_load(&nl, &broker) ?: kb_topics_view_load(&nl, &topics);
 
 	kb_nl_close(&nl);
-	err = err ?: admit(janitor, &topics, tier_id);
+	err = err ?: admit(janitor, &broker, &topics, tier_id);
 	kb_topics_view_free(&topics);
 	if (err)
 		return err;
@@ -359,7 +363,7 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 	int err;
 
 	if (ward->use >= KB_TIER_IN_USE)
-		return admit(janitor, &janitor->topics, ward->id);
+		return admit(janitor, &janitor->broker, &janitor->topics, ward->id);
 	/* Only the file tells which topic a restored folder belongs to, so look again. */
 	if (!ward->is_ours)
 		return read_topic(janitor, ward) ?: postpone(ward, 0);
@@ -462,6 +466,11 @@ static bool is_same(const struct kb_topic *a, const struct kb_topic *b)
 	return true;
 }
 
+static bool is_same_retention(const struct kb_retention *a, const struct kb_retention *b)
+{
+	return a->ms == b->ms && a->bytes == b->bytes && a->deletes == b->deletes;
+}
+
 /* A topic that was deleted since the last look may have been tiered in between, on any node. */
 static void add_unseen(struct kb_janitor *janitor, const struct kb_catalog *deleted)
 {
@@ -491,16 +500,19 @@ static int load_topics(struct kb_janitor *janitor)
 		const struct kb_topic *topic = &topics.live.list[i];
 
 		if (kb_tier_is_enabled(topic) &&
-		    !is_same(topic, kb_catalog_find(&janitor->topics.live, topic->name)))
+		    (!is_same_retention(&janitor->broker.retention, &janitor->retention) ||
+		     !is_same(topic, kb_catalog_find(&janitor->topics.live, topic->name))))
 			add_ward(janitor, kb_tier_id_of(topic, id))->due_ms = 0;
 	}
 	if (!err && janitor->broker.clustered && janitor->has_looked)
 		add_unseen(janitor, &topics.deleted);
 	janitor->has_looked |= !err;
 	kb_topics_view_free(err ? &topics : &janitor->topics);
-	if (!err)
-		janitor->topics = topics;
-	return err;
+	if (err)
+		return err;
+	janitor->topics = topics;
+	janitor->retention = janitor->broker.retention;
+	return 0;
 }
 
 static void look(struct kb_janitor *janitor)

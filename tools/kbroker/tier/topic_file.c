@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The files that describe a topic's folder, and the list of the folders; see topic_file.h. */
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,23 @@ static char *key_of(const char *tier_id, const char *name, char key[KB_TIER_KEY_
 	return key;
 }
 
-static json_t *encode(const struct kb_topic *topic, const char *term)
+/* These are apart from the configs, which version 0.6.0 would set. */
+static json_t *encode_defaults(const struct kb_retention *defaults, json_t *configs)
+{
+	json_t *json = json_pack("{s:o, s:o, s:s}",
+				 "retention.ms", json_sprintf("%" PRId64, defaults->ms),
+				 "retention.bytes", json_sprintf("%" PRId64, defaults->bytes),
+				 "cleanup.policy", defaults->deletes ? "delete" : "");
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(configs, name, value)
+		json_object_del(json, name);
+	return json;
+}
+
+static json_t *encode(const struct kb_topic *topic, const struct kb_retention *defaults,
+		      const char *term)
 {
 	json_t *configs = json_object(), *user, *group;
 	char id[24];
@@ -40,13 +57,14 @@ static json_t *encode(const struct kb_topic *topic, const char *term)
 	group = kb_value_from_id(topic->gid, true);
 	pthread_mutex_unlock(&names_mutex);
 	kbr_base64_print(topic->id, sizeof(topic->id), id);
-	return json_pack("{s:s, s:s, s:i, s:i, s:o, s:o, s:i, s:o, s:s}", "name", topic->name,
+	return json_pack("{s:s, s:s, s:i, s:i, s:o, s:o, s:i, s:o, s:o, s:s}", "name", topic->name,
 			 "id", id, "partitions", topic->partitions,
 			 "replication_factor", topic->replication_factor, "owner", user,
-			 "group", group, "mode", topic->mode, "configs", configs, "term", term);
+			 "group", group, "mode", topic->mode, "configs", configs,
+			 "defaults", encode_defaults(defaults, configs), "term", term);
 }
 
-static bool decode_configs(json_t *json, struct kb_config_list *configs)
+static bool decode_configs(json_t *json, struct kb_config_list *configs, bool are_defaults)
 {
 	const char *name;
 	json_t *value;
@@ -56,7 +74,7 @@ static bool decode_configs(json_t *json, struct kb_config_list *configs)
 
 		if (!text)
 			return false;
-		kb_config_list_put(configs, name, text, false);
+		kb_config_list_put(configs, name, text, are_defaults);
 		free(text);
 	}
 	return json_is_object(json);
@@ -65,6 +83,7 @@ static bool decode_configs(json_t *json, struct kb_config_list *configs)
 static bool decode(const json_t *json, struct kb_topic_file *file)
 {
 	json_t *user = json_object_get(json, "owner"), *group = json_object_get(json, "group");
+	json_t *defaults = json_object_get(json, "defaults");
 	struct kb_topic *topic = &file->topic;
 	int64_t partitions, replicas, mode;
 	char id[24];
@@ -89,7 +108,8 @@ static bool decode(const json_t *json, struct kb_topic_file *file)
 	topic->uid = kb_value_local_id(user, false);
 	topic->gid = kb_value_local_id(group, true);
 	pthread_mutex_unlock(&names_mutex);
-	return decode_configs(json_object_get(json, "configs"), &topic->configs);
+	return (!defaults || decode_configs(defaults, &topic->configs, true)) &&
+	       decode_configs(json_object_get(json, "configs"), &topic->configs, false);
 }
 
 int kb_topic_file_read(struct kb_store *store, const char *tier_id, struct kb_topic_file *file)
@@ -117,9 +137,9 @@ void kb_topic_file_free(struct kb_topic_file *file)
 }
 
 int kb_topic_file_write(struct kb_store *store, const char *tier_id, const struct kb_topic *topic,
-			const char *term)
+			const struct kb_retention *defaults, const char *term)
 {
-	json_t *json = encode(topic, term), *old;
+	json_t *json = encode(topic, defaults, term), *old;
 	char key[KB_TIER_KEY_SIZE];
 	int err = kb_json_file_read(store, key_of(tier_id, KB_TOPIC_FILE_NAME, key), &old);
 

@@ -12,16 +12,16 @@
 
 #include <jansson.h>
 
-#include "tier/owner.h"
-#include "transfer/catalog.h"
+#include "tier/broker_view.h"
 
 #define KB_TOPIC_FILE_NAME	"topic"
 #define KB_TOMBSTONE_NAME	"gone"
 
 /**
  * struct kb_topic_file - the file "topic"
- * @topic: the topic that last used the folder, with only the configs that it sets. Its user and
- *	group are this machine's of the same names
+ * @topic: the topic that last used the folder, with the configs that it sets, and its broker's
+ *	defaults of retention, which version 0.6.0 has not saved. Its user and group are this
+ *	machine's of the same names
  * @user: its user as the file has it, with the name and the number
  * @group: the same for its group
  * @term: the term of the owner that wrote the file
@@ -38,7 +38,7 @@ int kb_topic_file_read(struct kb_store *store, const char *tier_id, struct kb_to
 void kb_topic_file_free(struct kb_topic_file *file);
 /** kb_topic_file_write() - describe @topic, unless the file does so already */
 int kb_topic_file_write(struct kb_store *store, const char *tier_id, const struct kb_topic *topic,
-			const char *term);
+			const struct kb_retention *defaults, const char *term);
 int kb_topic_file_remove(struct kb_store *store, const char *tier_id);
 
 /**
