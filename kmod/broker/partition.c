@@ -1084,7 +1084,8 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 		*found = -1;
 		err = !kbr_log_is_remote(&part->log, start - 1) ? 0 :
 		      kbr_tier_find_time(part, max(timestamp, 0LL), start, offset, found);
-		if (err || *offset >= 0)
+		/* KBROKER_TIER_NEWEST also finds older records. */
+		if (err || (*offset >= 0 && *found >= timestamp))
 			return err;
 		err = kbr_partition_find_local_time(part, timestamp, offset, found);
 	} while (!err && kbr_log_is_remote(&part->log, start));
@@ -1119,7 +1120,7 @@ int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *off
 int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 *found)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	s64 at = 0, max = -1;
+	s64 at = 0, max = -1, start;
 	int idx, ret;
 
 	*offset = -1;
@@ -1130,11 +1131,14 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
 		      kbr_log_search_max_timestamp(&part->log, &at, &max);
 		srcu_read_unlock(&broker->io, idx);
 	} while (ret > 0);
-	if (!ret && max >= 0)
-		ret = kbr_partition_find_local_time(part, max, offset, found);
-	if (!ret && max >= 0 && *offset < 0)
-		ret = -EINPROGRESS;
-	return ret;
+	/* Ask the store second, so that it covers the records that have just left the disk. */
+	start = kbr_log_start(&part->log);
+	if (!ret && kbr_log_is_remote(&part->log, start - 1))
+		ret = kbr_tier_find_time(part, KBROKER_TIER_NEWEST, start, offset, found);
+	if (ret || max <= *found)
+		return ret;
+	ret = kbr_partition_find_local_time(part, max, offset, found);
+	return !ret && *offset < 0 ? -EINPROGRESS : ret;
 }
 
 int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len)

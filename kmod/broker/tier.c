@@ -11,18 +11,24 @@
 #include "broker/replica.h"
 #include "broker/tier.h"
 
-/* The most chunks of one partition, and how many of them the service may work on at once */
-#define KBR_TIER_CHUNKS_MAX	16
+/* The most chunks of one partition, the most jobs among them, and how many of those run at once */
+#define KBR_TIER_CHUNKS_MAX	64
+#define KBR_TIER_JOBS_MAX	16
 #define KBR_TIER_TAKEN_MAX	2
-/* The service gets no job while the answers take this part of the RAM, within these bounds. */
+/* The answers take at most this part of the RAM, within these bounds. */
 #define KBR_TIER_RAM_PART	16
 #define KBR_TIER_BYTES_MIN	(16ul << 20)
 #define KBR_TIER_BYTES_MAX	(256ul << 20)
-/* One response keeps at most this part of those bytes in use, or one answer. */
-#define KBR_TIER_PIN_PART	4
-/* An answer makes room for others only after its reader has had this many ms to use it. */
-#define KBR_TIER_SAFE_MS	2000
-/* Answers are dropped after this many ms, and errors sooner, so that a repair is noticed. */
+/* A reader is fast if it gets through an answer at this many bytes per ms. */
+#define KBR_TIER_FAST_RATE	(16 << 10)
+/* A job waits for room for at most this many ms. It then runs if it is urgent, or is dropped. */
+#define KBR_TIER_ROOM_MS	1000
+/* An answer no longer holds up other jobs once it has not been read for this many ms. */
+#define KBR_TIER_IDLE_MS	10000
+/* A partition counts as failing while a job has had no answer for this many ms. */
+#define KBR_TIER_LATE_MS	10000
+/* Answers are dropped after this many ms. Errors go sooner, so that a repair is noticed. */
+#define KBR_TIER_UNREAD_MS	300000
 #define KBR_TIER_KEEP_MS	30000
 #define KBR_TIER_ERROR_MS	2000
 /* How long a broker's stop waits for the service to close the file, ms */
@@ -31,16 +37,20 @@
 enum kbr_chunk_step { KBR_CHUNK_QUEUED, KBR_CHUNK_TAKEN, KBR_CHUNK_DONE };
 
 /**
- * struct kbr_chunk - a job, and later its answer, which does not change any more
+ * struct kbr_chunk - a job, and later its answer; only one with EAGAIN becomes a job again
  * @file: lets slices read @data
  * @ref: held by the lists, and by each slice
  * @node: in the list of kbr_tier that belongs to @step
  * @sibling: in kbr_partition.chunks
  * @part: the partition; a reference on its topic
  * @step: enum kbr_chunk_step
- * @used: a reader has had records from it
- * @spent: a reader has had its last batch (READ_ONCE)
- * @since_ms: when it was answered (monotonic)
+ * @urgent: a reader has nothing else to read
+ * @unread: it has records, and the last read did not reach their end (READ_ONCE)
+ * @want: the bytes that its reader takes at once; @job may ask for more
+ * @asked_ms: when it was first queued; all times are monotonic
+ * @since_ms: when it was last queued, answered or read
+ * @began_ms: when it was first read, or 0
+ * @passed_ms: when a reader then came to its end offset, or 0
  * @job: the question
  * @answer: the result
  * @hint: position in @data of the batch at which the last read began (READ_ONCE)
@@ -54,9 +64,9 @@ struct kbr_chunk {
 	struct list_head sibling;
 	struct kbr_partition *part;
 	u8 step;
-	bool used;
-	bool spent;
-	s64 since_ms;
+	bool urgent, unread;
+	u32 want;
+	s64 asked_ms, since_ms, began_ms, passed_ms;
 	struct kbroker_tier_job job;
 	struct kbroker_tier_answer answer;
 	u32 hint;
@@ -78,12 +88,8 @@ static long kbr_tier_budget(void)
 static void kbr_chunk_release(struct kref *ref)
 {
 	struct kbr_chunk *chunk = container_of(ref, struct kbr_chunk, ref);
-	struct kbr_tier *tier = kbr_tier_of(chunk->part);
 
 	kvfree(chunk->data);
-	atomic_long_sub(chunk->len, &tier->bytes);
-	if (chunk->len)
-		wake_up(&tier->wait);
 	kbr_topic_put(chunk->part->topic);
 	kfree(chunk);
 }
@@ -127,6 +133,7 @@ void kbr_tier_wake(struct kbr_partition *part)
 /* Take @chunk out of the cache. The caller passes @dead to kbr_tier_unlock(). */
 static void kbr_chunk_drop_locked(struct kbr_chunk *chunk, struct list_head *dead)
 {
+	kbr_tier_of(chunk->part)->bytes -= chunk->len;
 	list_del(&chunk->sibling);
 	list_move_tail(&chunk->node, dead);
 }
@@ -160,8 +167,9 @@ static bool kbr_chunk_is_stale(const struct kbr_chunk *chunk, s64 now_ms)
 	    chunk->job.leader_epoch != kbr_partition_leader_epoch(part))
 		return true;
 	if (chunk->step == KBR_CHUNK_DONE)
-		return now_ms - chunk->since_ms >
-		       (chunk->answer.error ? KBR_TIER_ERROR_MS : KBR_TIER_KEEP_MS);
+		return now_ms - (chunk->began_ms ?: chunk->since_ms) >
+		       (chunk->answer.error ? KBR_TIER_ERROR_MS :
+			READ_ONCE(chunk->unread) ? KBR_TIER_UNREAD_MS : KBR_TIER_KEEP_MS);
 	return chunk->job.kind == KBROKER_TIER_TIME ? !kbr_log_has_remote(&part->log) :
 	       !kbr_log_is_remote(&part->log, chunk->job.key);
 }
@@ -193,19 +201,54 @@ bool kbr_tier_is_busy(struct kbr_partition *part, u32 kind, s64 key)
 
 	spin_lock(&tier->lock);
 	chunk = kbr_tier_find_locked(part, kind, key, &pending);
-	busy = chunk ? chunk->step != KBR_CHUNK_DONE : pending >= KBR_TIER_CHUNKS_MAX;
+	busy = chunk ? chunk->step != KBR_CHUNK_DONE : pending >= KBR_TIER_JOBS_MAX;
 	spin_unlock(&tier->lock);
 	return busy;
 }
 
-/* A reader has come to @offset, so it has finished the chunk that ends there. */
-static void kbr_tier_pass_locked(struct kbr_partition *part, s64 offset, struct list_head *dead)
+void kbr_tier_urge(struct kbr_partition *part, s64 offset)
 {
-	struct kbr_chunk *chunk, *next;
+	struct kbr_tier *tier = kbr_tier_of(part);
+	struct kbr_chunk *chunk;
+	unsigned int pending;
 
-	list_for_each_entry_safe(chunk, next, &part->chunks, sibling)
-		if (kbr_chunk_has_records(chunk) && chunk->used && chunk->answer.end == offset)
-			kbr_chunk_drop_locked(chunk, dead);
+	spin_lock(&tier->lock);
+	chunk = kbr_tier_find_locked(part, KBROKER_TIER_RECORDS, offset, &pending);
+	if (chunk)
+		chunk->urgent = true;
+	spin_unlock(&tier->lock);
+	wake_up(&tier->wait);
+}
+
+bool kbr_tier_is_late(struct kbr_partition *part)
+{
+	s64 now_ms = kbr_clock_mono_ms();
+	struct kbr_chunk *chunk;
+	bool late = false;
+
+	spin_lock(&kbr_tier_of(part)->lock);
+	list_for_each_entry(chunk, &part->chunks, sibling)
+		if (chunk->step != KBR_CHUNK_DONE || chunk->answer.error == EAGAIN)
+			late |= now_ms - chunk->asked_ms >= KBR_TIER_LATE_MS &&
+				!kbr_chunk_is_stale(chunk, now_ms);
+	spin_unlock(&kbr_tier_of(part)->lock);
+	return late;
+}
+
+/* A reader has come to @offset. If it read the previous chunk fast, return twice its size. */
+static u32 kbr_tier_pace_locked(struct kbr_partition *part, s64 offset, s64 now_ms)
+{
+	struct kbr_chunk *chunk;
+
+	list_for_each_entry_reverse(chunk, &part->chunks, sibling) {
+		if (!chunk->len || !chunk->began_ms || chunk->answer.end != offset)
+			continue;
+		WRITE_ONCE(chunk->unread, false);
+		chunk->passed_ms = chunk->passed_ms ?: now_ms;
+		if ((chunk->passed_ms - chunk->began_ms) * KBR_TIER_FAST_RATE < chunk->len)
+			return min(2 * chunk->len, KBROKER_TIER_CHUNK_BYTES);
+	}
+	return 0;
 }
 
 /* Drop the stale chunks of @part. Returns the number of the others, and the oldest answer. */
@@ -229,8 +272,17 @@ static unsigned int kbr_tier_sweep_locked(struct kbr_partition *part, struct kbr
 	return count;
 }
 
-/* Queue a job for @key, unless there is one, or @part has too many. Returns 0 or -ENOMEM. */
-static int kbr_tier_ask(struct kbr_partition *part, u32 kind, s64 key)
+static void kbr_chunk_queue_locked(struct kbr_tier *tier, struct kbr_chunk *chunk)
+{
+	chunk->job.id = ++tier->last_id;
+	chunk->step = KBR_CHUNK_QUEUED;
+	chunk->since_ms = kbr_clock_mono_ms();
+	list_move_tail(&chunk->node, &tier->queued);
+	wake_up(&tier->wait);
+}
+
+/* Queue a job for @want bytes, or @more if there is room, unless @part has it or has too many. */
+static int kbr_tier_ask(struct kbr_partition *part, u32 kind, s64 key, u32 want, u32 more)
 {
 	struct kbr_chunk *chunk = kzalloc(sizeof(*chunk), GFP_KERNEL), *oldest;
 	struct kbr_tier *tier = kbr_tier_of(part);
@@ -242,7 +294,7 @@ static int kbr_tier_ask(struct kbr_partition *part, u32 kind, s64 key)
 	spin_lock(&tier->lock);
 	count = kbr_tier_sweep_locked(part, &oldest, &dead);
 	if (tier->stopped || kbr_tier_find_locked(part, kind, key, &pending) ||
-	    pending >= KBR_TIER_CHUNKS_MAX) {
+	    pending >= KBR_TIER_JOBS_MAX) {
 		kbr_tier_unlock(tier, &dead);
 		kfree(chunk);
 		return 0;
@@ -253,18 +305,20 @@ static int kbr_tier_ask(struct kbr_partition *part, u32 kind, s64 key)
 	kref_init(&chunk->ref);
 	kbr_topic_get(part->topic);
 	chunk->part = part;
+	chunk->want = want;
+	chunk->asked_ms = kbr_clock_mono_ms();
 	chunk->job = (struct kbroker_tier_job) {
-		.id = ++tier->last_id,
 		.partition = part->index,
 		.leader_epoch = kbr_partition_leader_epoch(part),
 		.kind = kind,
+		.max_bytes = max(want, more),
 		.key = key,
 	};
 	memcpy(chunk->job.topic_id, part->topic->id, sizeof(chunk->job.topic_id));
 	list_add_tail(&chunk->sibling, &part->chunks);
-	list_add_tail(&chunk->node, &tier->queued);
+	INIT_LIST_HEAD(&chunk->node);
+	kbr_chunk_queue_locked(tier, chunk);
 	kbr_tier_unlock(tier, &dead);
-	wake_up(&tier->wait);
 	return 0;
 }
 
@@ -274,17 +328,20 @@ static bool kbr_chunk_is_outrun(const struct kbr_chunk *chunk, s64 start)
 	if (chunk->job.kind != KBROKER_TIER_TIME || chunk->step != KBR_CHUNK_DONE ||
 	    chunk->answer.error)
 		return false;
-	return chunk->answer.first < 0 ? chunk->job.end < start :
-					 chunk->answer.first < kbr_log_floor(&chunk->part->log);
+	if (chunk->answer.first >= 0 && chunk->answer.first < kbr_log_floor(&chunk->part->log))
+		return true;
+	return chunk->job.end < start &&
+	       (chunk->answer.first < 0 || chunk->job.key == KBROKER_TIER_NEWEST);
 }
 
 /* Return the answer for @key with a reference, or an error of kbr_tier_map(). */
-static struct kbr_chunk *kbr_tier_get(struct kbr_partition *part, u32 kind, s64 key, s64 start)
+static struct kbr_chunk *kbr_tier_get(struct kbr_partition *part, u32 kind, s64 key, s64 start,
+				      u32 want)
 {
 	struct kbr_tier *tier = kbr_tier_of(part);
+	s64 now_ms = kbr_clock_mono_ms();
 	struct kbr_chunk *chunk, *oldest;
-	bool fresh = false, ask;
-	unsigned int pending;
+	unsigned int pending, more = 0;
 	int err = -EINPROGRESS;
 	LIST_HEAD(dead);
 
@@ -299,33 +356,39 @@ static struct kbr_chunk *kbr_tier_get(struct kbr_partition *part, u32 kind, s64 
 		kbr_chunk_drop_locked(chunk, &dead);
 		chunk = NULL;
 	}
-	ask = !chunk && pending < KBR_TIER_CHUNKS_MAX;
-	if (chunk && chunk->step == KBR_CHUNK_DONE)
-		err = -chunk->answer.error;
+	if (chunk && chunk->step == KBR_CHUNK_DONE && !tier->stopped) {
+		if (chunk->answer.error == EAGAIN)
+			kbr_chunk_queue_locked(tier, chunk);
+		else
+			err = -chunk->answer.error;
+	}
+	if (want && (!chunk || !chunk->began_ms))
+		more = kbr_tier_pace_locked(part, key, now_ms);
 	if (!err) {
 		kref_get(&chunk->ref);
-		fresh = !chunk->used;
-		chunk->used = true;
+		chunk->began_ms = chunk->began_ms ?: now_ms;
+		chunk->since_ms = now_ms;
+		list_move_tail(&chunk->node, &tier->done);
 	}
-	if (kind == KBROKER_TIER_RECORDS && (ask || fresh))
-		kbr_tier_pass_locked(part, key, &dead);
 	kbr_tier_unlock(tier, &dead);
-	if (ask)
-		err = kbr_tier_ask(part, kind, key) ?: err;
-	/* Download the next records while these are being read, unless others need the memory. */
-	if (fresh && kind == KBROKER_TIER_RECORDS && chunk->answer.end < start &&
-	    atomic_long_read(&tier->bytes) <= kbr_tier_budget() / 2)
-		kbr_tier_ask(part, kind, chunk->answer.end);
+	if (!chunk && pending < KBR_TIER_JOBS_MAX)
+		err = kbr_tier_ask(part, kind, key, want, more) ?: err;
+	/* Download a fast reader's next records while it reads these. */
+	else if (!err && more && chunk->answer.end < start)
+		kbr_tier_ask(part, kind, chunk->answer.end, want, max(more, chunk->job.max_bytes));
 	return err ? ERR_PTR(err) : chunk;
 }
 
 int kbr_tier_map(struct kbr_partition *part, s64 offset, size_t max, struct kbr_log_slice *slice)
 {
+	/* Leave room for the service to round up, so that the answer usually fits into one read. */
+	size_t want = max - min_t(size_t, max / 2, KBROKER_TIER_BLOCK_BYTES);
 	struct kbr_chunk *chunk;
 	struct kbr_batch batch;
 	u32 at;
 
-	chunk = kbr_tier_get(part, KBROKER_TIER_RECORDS, offset, kbr_log_start(&part->log));
+	chunk = kbr_tier_get(part, KBROKER_TIER_RECORDS, offset, kbr_log_start(&part->log),
+			     clamp_t(size_t, want, 1, KBROKER_TIER_CHUNK_BYTES));
 	if (IS_ERR(chunk))
 		return PTR_ERR(chunk);
 	/* kbr_tier_answer() has checked the headers, and that a batch ends above @offset. */
@@ -345,31 +408,30 @@ int kbr_tier_map(struct kbr_partition *part, s64 offset, size_t max, struct kbr_
 		slice->next = kbr_batch_last_offset(&batch) + 1;
 	}
 	WRITE_ONCE(chunk->hint, slice->pos);
-	if (at == chunk->len && max)
-		WRITE_ONCE(chunk->spent, true);
+	WRITE_ONCE(chunk->unread, at < chunk->len || slice->len > max);
+	/* Jobs may have waited for this room. */
+	if (at == chunk->len)
+		wake_up(&kbr_tier_of(part)->wait);
 	slice->next_pos.offset = slice->next;
 	return 1;
 }
 
-bool kbr_tier_may_pin(size_t *pinned, const struct kbr_log_slice *slice)
+struct kvec kbr_tier_memory(const struct kbr_log_slice *slice)
 {
-	size_t bytes = *pinned + container_of(slice->file, struct kbr_chunk, file)->len;
+	const struct kbr_chunk *chunk = container_of(slice->file, struct kbr_chunk, file);
 
-	if (*pinned && bytes > kbr_tier_budget() / KBR_TIER_PIN_PART)
-		return false;
-	*pinned = bytes;
-	return true;
+	return (struct kvec) { chunk->data, chunk->len };
 }
 
 int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64 *offset,
 		       s64 *found)
 {
-	struct kbr_chunk *chunk = kbr_tier_get(part, KBROKER_TIER_TIME, timestamp, start);
+	struct kbr_chunk *chunk = kbr_tier_get(part, KBROKER_TIER_TIME, timestamp, start, 0);
 
 	if (IS_ERR(chunk))
 		return PTR_ERR(chunk);
 	*offset = chunk->answer.first;
-	*found = chunk->answer.timestamp;
+	*found = *offset < 0 ? -1 : chunk->answer.timestamp;
 	kbr_chunk_close(&chunk->file);
 	return 0;
 }
@@ -387,44 +449,35 @@ static bool kbr_tier_has_turn_locked(const struct kbr_partition *part)
 	return taken < KBR_TIER_TAKEN_MAX;
 }
 
-/* Drop old and spent answers while the cache is full. Returns false if it stays full. */
-static bool kbr_tier_make_room_locked(struct kbr_tier *tier, struct list_head *dead)
-{
-	long excess = atomic_long_read(&tier->bytes) - kbr_tier_budget();
-	s64 now_ms = kbr_clock_mono_ms();
-	struct kbr_chunk *chunk, *next;
-
-	list_for_each_entry_safe(chunk, next, &tier->done, node) {
-		if (excess < 0)
-			break;
-		if (now_ms - chunk->since_ms < KBR_TIER_SAFE_MS && !READ_ONCE(chunk->spent))
-			continue;
-		/* Dropping a chunk that a response still uses would free nothing. */
-		if (!chunk->len || kref_read(&chunk->ref) > 1)
-			continue;
-		excess -= chunk->len;
-		kbr_chunk_drop_locked(chunk, dead);
-	}
-	return excess < 0;
-}
-
 int kbr_tier_take(struct kbr_tier *tier, struct kbroker_tier_job *job)
 {
+	long budget = kbr_tier_budget(), unread = 0, coming = 0;
+	s64 now_ms = kbr_clock_mono_ms();
 	struct kbr_chunk *chunk, *next;
 	LIST_HEAD(dead);
 	int ret = 0;
 
 	spin_lock(&tier->lock);
+	list_for_each_entry(chunk, &tier->done, node)
+		if (READ_ONCE(chunk->unread) && now_ms - chunk->since_ms < KBR_TIER_IDLE_MS)
+			unread += chunk->len;
+	list_for_each_entry(chunk, &tier->taken, node)
+		coming += chunk->want ? chunk->job.max_bytes + tier->surplus : 0;
 	list_for_each_entry_safe(chunk, next, &tier->queued, node) {
-		if (kbr_chunk_is_stale(chunk, 0)) {
+		bool overdue = now_ms - chunk->since_ms >= KBR_TIER_ROOM_MS;
+		bool tight = chunk->want && unread + coming >= budget / 2;
+
+		if (kbr_chunk_is_stale(chunk, 0) || (tight && overdue && !chunk->urgent)) {
 			kbr_chunk_drop_locked(chunk, &dead);
 			continue;
 		}
 		if (!kbr_tier_has_turn_locked(chunk->part))
 			continue;
-		ret = kbr_tier_make_room_locked(tier, &dead) ? 1 : -EBUSY;
+		ret = !tight || (chunk->urgent && (unread < budget || overdue)) ? 1 : -EBUSY;
 		if (ret < 0)
-			break;
+			continue;
+		if (tight)
+			chunk->job.max_bytes = chunk->want;
 		chunk->step = KBR_CHUNK_TAKEN;
 		list_move_tail(&chunk->node, &tier->taken);
 		chunk->job.start = kbr_log_floor(&chunk->part->log);
@@ -468,6 +521,19 @@ static bool kbr_tier_fits(const struct kbroker_tier_job *job,
 	       answer->end <= job->end;
 }
 
+/* Drop answers until the cache has room for @len bytes: first those that were read to their end. */
+static void kbr_tier_make_room_locked(struct kbr_tier *tier, long len, struct list_head *dead)
+{
+	long most = kbr_tier_budget() - len;
+	struct kbr_chunk *chunk, *next;
+	int unread;
+
+	for (unread = 0; unread < 2; unread++)
+		list_for_each_entry_safe(chunk, next, &tier->done, node)
+			if (tier->bytes > most && chunk->len && READ_ONCE(chunk->unread) <= unread)
+				kbr_chunk_drop_locked(chunk, dead);
+}
+
 /* Store the answer in @chunk, and drop the queued jobs that it serves as well. */
 static void kbr_chunk_complete_locked(struct kbr_chunk *chunk,
 				      const struct kbroker_tier_answer *answer,
@@ -476,11 +542,16 @@ static void kbr_chunk_complete_locked(struct kbr_chunk *chunk,
 	struct kbr_tier *tier = kbr_tier_of(chunk->part);
 	struct kbr_chunk *other, *next;
 
+	if (chunk->len) {
+		kbr_tier_make_room_locked(tier, chunk->len, dead);
+		tier->surplus = chunk->len - min(chunk->len, chunk->job.max_bytes);
+		chunk->unread = true;
+	}
 	chunk->answer = *answer;
 	chunk->step = KBR_CHUNK_DONE;
 	chunk->since_ms = kbr_clock_mono_ms();
 	list_move_tail(&chunk->node, &tier->done);
-	atomic_long_add(chunk->len, &tier->bytes);
+	tier->bytes += chunk->len;
 	list_for_each_entry_safe(other, next, &chunk->part->chunks, sibling)
 		if (kbr_chunk_has_records(chunk) && other->step == KBR_CHUNK_QUEUED &&
 		    other->job.kind == KBROKER_TIER_RECORDS && answer->first <= other->job.key &&
@@ -503,10 +574,6 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 		if (chunk->job.id != answer->id)
 			continue;
 		err = kbr_tier_fits(&chunk->job, answer, len, whole) ? 0 : -EINVAL;
-		if (!err && answer->error == EAGAIN) {
-			kbr_chunk_drop_locked(chunk, &dead);
-			break;
-		}
 		if (err) {
 			/* A new job would get the same answer, so the readers get an error. */
 			refused.first = chunk->job.key;
@@ -529,7 +596,7 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 	wake_up(&tier->wait);
 	if (!part)
 		return err;
-	if (answer->error)
+	if (answer->error == EBADMSG)
 		pr_err_ratelimited("%s: %s-%u: offsets %lld to %lld are missing or damaged in the remote storage\n",
 				   part->topic->broker->name, part->topic->name, part->index,
 				   answer->first, max(answer->end, 1LL) - 1);

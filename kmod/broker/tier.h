@@ -7,6 +7,12 @@
  * "chunk", and wakes the partition, whose readers then try again. Readers have no state of their
  * own, so a download is not lost if its reader gives up, and readers of one offset share it.
  *
+ * A job asks for as much as its reader takes at once. For a fast reader the jobs double in size,
+ * and run one ahead. Half of the cache is for such answers, and for the many partitions of one
+ * reader: further jobs wait until those have been read. The other half is for "urgent" jobs, whose
+ * readers have nothing else to do. A slice keeps its chunk alive, but not in the cache, so whoever
+ * holds a slice for long must account for kbr_tier_memory().
+ *
  * Only leaders read the store.
  */
 #ifndef _KBR_BROKER_TIER_H
@@ -15,6 +21,7 @@
 #include <linux/kbroker_tier.h>
 #include <linux/list.h>
 #include <linux/spinlock.h>
+#include <linux/uio.h>
 #include <linux/wait.h>
 
 struct kbr_log_slice;
@@ -25,8 +32,9 @@ struct kbr_partition;
  * @lock: protects the lists, kbr_partition.chunks and the chunks; any context but interrupts
  * @queued: the jobs that the service has not read, oldest first
  * @taken: the jobs that it works on
- * @done: the answered jobs, oldest first
- * @bytes: memory of all answers, including those that only an unsent response still uses
+ * @done: the answered jobs, least recently used first
+ * @bytes: the size of their records
+ * @surplus: by how many bytes the latest records exceeded their job; the next may do the same
  * @last_id: id of the newest job
  * @open: the file is open (READ_ONCE)
  * @stopped: the broker is stopping (READ_ONCE)
@@ -37,7 +45,8 @@ struct kbr_tier {
 	struct list_head queued;
 	struct list_head taken;
 	struct list_head done;
-	atomic_long_t bytes;
+	long bytes;
+	u32 surplus;
 	u64 last_id;
 	bool open;
 	bool stopped;
@@ -60,18 +69,19 @@ void kbr_tier_tidy(struct kbr_tier *tier);
 int kbr_tier_map(struct kbr_partition *part, s64 offset, size_t max, struct kbr_log_slice *slice);
 /**
  * kbr_tier_find_time() - search the records below the start of the log
+ * @timestamp: the time, or KBROKER_TIER_NEWEST
  * @start: the start that the caller has seen
  *
  * Return: 0, with *@offset -1 if no record is that recent; errors as kbr_tier_map().
  */
 int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64 *offset,
 		       s64 *found);
-/**
- * kbr_tier_may_pin() - may a response that keeps *@pinned bytes of the cache in use add @slice?
- *
- * The limit keeps a client that stops reading from taking the whole cache. *@pinned is updated.
- */
-bool kbr_tier_may_pin(size_t *pinned, const struct kbr_log_slice *slice);
+/** kbr_tier_memory() - the buffer that a @slice of kbr_tier_map() lies in, and keeps allocated */
+struct kvec kbr_tier_memory(const struct kbr_log_slice *slice);
+/** kbr_tier_urge() - a reader that has got -EINPROGRESS for @offset has nothing else to read */
+void kbr_tier_urge(struct kbr_partition *part, s64 offset);
+/** kbr_tier_is_late() - has a job of @part waited so long that the store counts as failing? */
+bool kbr_tier_is_late(struct kbr_partition *part);
 /** kbr_tier_is_busy() - would a read of @key return -EINPROGRESS, with a wake-up to follow? */
 bool kbr_tier_is_busy(struct kbr_partition *part, u32 kind, s64 key);
 
@@ -80,7 +90,7 @@ void kbr_tier_wake(struct kbr_partition *part);
 
 /* For tier_file.c */
 
-/** kbr_tier_take() - hand out the next job; 1, 0 if there is none, -EBUSY if memory is short */
+/** kbr_tier_take() - hand out the next job; 1, 0 if there is none, -EBUSY if jobs wait for room */
 int kbr_tier_take(struct kbr_tier *tier, struct kbroker_tier_job *job);
 /** kbr_tier_answer() - complete a job with @len bytes at @data, which the call frees or keeps */
 int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *answer, u8 *data,

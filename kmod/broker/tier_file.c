@@ -12,7 +12,7 @@
 #include "broker/tier.h"
 #include "broker/tier_file.h"
 
-/* While the cache is full, a reader of the file looks this often for answers that are old, ms. */
+/* While jobs wait for room in the cache, a reader of the file looks at them this often, ms. */
 #define KBR_TIER_FULL_MS	100
 /* An answer has a chunk, or one large batch and an empty one. */
 #define KBR_TIER_ANSWER_MAX	(KBR_BATCH_BYTES_MAX + KBROKER_TIER_CHUNK_BYTES)

@@ -174,7 +174,7 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 		ret = kbr_batch_look(open, index);
 		if (ret <= 0)
 			return ret;
-		ret = kbr_reader_read(part, pos, to, room,
+		ret = kbr_reader_read(open, part, pos, to, room,
 				      unlikely(open->handle.uncommitted) ? NULL : &committed);
 		if (ret != -ERANGE)
 			break;
@@ -208,6 +208,7 @@ static ssize_t kbr_batch_serve(struct kbr_open *open, struct iov_iter *to, size_
 	unsigned int tried, count;
 	ssize_t ret;
 
+	reader->urged = false;
 	ret = kbr_reader_grow(open);
 	if (ret)
 		return ret;

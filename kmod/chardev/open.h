@@ -71,6 +71,7 @@ struct kbr_cursors {
  * @turn: index of the partition to look at next
  * @current_index: index of the partition that @buf came from
  * @part: that partition
+ * @urged: this round over the partitions has called kbr_tier_urge()
  * @orphan: the group member has lost @part, but still finishes a partly read line from it
  * @buf: the loaded batches
  * @page: the page that backs @buf, or NULL
@@ -96,6 +97,7 @@ struct kbr_reader {
 	unsigned int turn;
 	unsigned int current_index;
 	struct kbr_partition *part;
+	bool urged;
 	bool orphan;
 	u8 *buf;
 	struct page *page;
@@ -485,8 +487,8 @@ int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index);
 int kbr_reader_next(struct kbr_open *open);
 void kbr_reader_consume(struct kbr_open *open);
-ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, struct iov_iter *to,
-			size_t *room, struct kbr_log_committed *committed);
+ssize_t kbr_reader_read(struct kbr_open *open, struct kbr_partition *part, struct kbr_log_pos *pos,
+			struct iov_iter *to, size_t *room, struct kbr_log_committed *committed);
 ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want);
 ssize_t kbr_reader_keep_chunk(struct kbr_open *open, const struct kbr_remote_chunk *chunk);
 s64 kbr_reader_end(const struct kbr_open *open, struct kbr_partition *part);

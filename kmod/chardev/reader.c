@@ -652,8 +652,8 @@ static int kbr_reader_load_remote(struct kbr_open *open, unsigned int index)
 }
 
 /** kbr_reader_read() - call kbr_partition_read_committed() and record its latency; 0 while a repair is pending */
-ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, struct iov_iter *to,
-			size_t *room, struct kbr_log_committed *committed)
+ssize_t kbr_reader_read(struct kbr_open *open, struct kbr_partition *part, struct kbr_log_pos *pos,
+			struct iov_iter *to, size_t *room, struct kbr_log_committed *committed)
 {
 	u64 began = local_clock();
 	ssize_t ret = kbr_partition_read_committed(part, pos, to, room, committed);
@@ -666,6 +666,11 @@ ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, str
 	}
 	if (likely(ret > 0))
 		kbr_latency_add(&part->topic->latency[KBR_API_FETCH], local_clock() - began);
+	if (!ret && kbr_log_is_remote(&part->log, pos->offset) && !open->reader.urged &&
+	    !kbr_reader_ready(open)) {
+		kbr_tier_urge(part, pos->offset);
+		open->reader.urged = true;
+	}
 	return ret;
 }
 
@@ -680,7 +685,7 @@ static ssize_t kbr_reader_fill(struct kbr_open *open, struct kbr_partition *part
 	ssize_t ret;
 
 	iov_iter_kvec(&to, ITER_DEST, &vec, 1, reader->size);
-	ret = kbr_reader_read(part, pos, &to, room,
+	ret = kbr_reader_read(open, part, pos, &to, room,
 			      unlikely(open->handle.uncommitted) ? NULL : &committed);
 	if (likely(!committed.aborted.txn))
 		return ret;
@@ -795,6 +800,7 @@ static int kbr_reader_load(struct kbr_open *open)
 		kbr_reader_reserve(reader, KBR_READER_BUF_BULK);
 	reader->len = 0;
 	reader->pos = 0;
+	reader->urged = false;
 	ret = kbr_reader_grow(open);
 	if (ret)
 		return ret;

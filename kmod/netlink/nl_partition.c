@@ -117,6 +117,8 @@ static u8 kbr_nl_partition_remote_state(struct kbr_partition *part)
 {
 	if (!READ_ONCE(part->topic->broker->tier.open))
 		return KBROKER_REMOTE_STATE_NO_SERVICE;
+	if (kbr_tier_is_late(part))
+		return KBROKER_REMOTE_STATE_FAILING;
 	return kbr_log_tier_is_current(&part->log) ? READ_ONCE(part->log.tier.state) :
 						     KBROKER_REMOTE_STATE_LOADING;
 }

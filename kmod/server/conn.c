@@ -200,7 +200,7 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
 static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *req)
 {
 	size_t now = sizeof(*req) + (req->frame ? req->frame_len : 0) + req->reply.size +
-		     req->pinned + req->slices_room * sizeof(*req->slices);
+		     req->pinned + req->slices_held + req->slices_room * sizeof(*req->slices);
 
 	kbr_conn_charge(conn, (s64)now - (s64)req->charged);
 	req->charged = now;
@@ -216,6 +216,16 @@ static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
 	       max / KBR_MODEST_PART && kbr_conn_server_bytes(conn) < KBR_MODEST_SHARE * max;
 }
 
+bool kbr_conn_may_grow(struct kbr_conn *conn)
+{
+	if (conn->peer_id >= 0 ||
+	    kbr_conn_server_bytes(conn) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
+	    kbr_conn_is_modest(conn, 0))
+		return true;
+	kbr_server_sweep_soon(conn->server);
+	return kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
+}
+
 /* Charge a large reply before it is allocated. As with a large frame, growth is refused when memory is short. */
 static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 {
@@ -227,12 +237,7 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	kbr_conn_charge_request(conn, req);
 	kbr_conn_charge(conn, size - reply->size);
 	req->charged += size - reply->size;
-	if (conn->peer_id >= 0 ||
-	    kbr_conn_server_bytes(conn) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
-	    kbr_conn_is_modest(conn, 0))
-		return true;
-	kbr_server_sweep_soon(conn->server);
-	return kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
+	return kbr_conn_may_grow(conn);
 }
 
 /* Is the broker too short of memory to start receiving the next frame of @conn? */

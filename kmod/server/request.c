@@ -203,6 +203,7 @@ int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,
 		.slice = *slice,
 	};
 	req->slices_bytes += slice->len;
+	req->slices_held += likely(slice->seg) ? 0 : kbr_tier_memory(slice).iov_len;
 	return 0;
 }
 
@@ -220,6 +221,7 @@ void kbr_request_drop_slices(struct kbr_request *req)
 	req->slices_count = 0;
 	req->slices_room = 0;
 	req->slices_bytes = 0;
+	req->slices_held = 0;
 }
 
 /* ---- the connection ---- */

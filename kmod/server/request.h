@@ -87,6 +87,7 @@ struct kbr_handler {
  * @slices_count: entries of @slices in use
  * @slices_room: entries allocated for @slices
  * @slices_bytes: total length of @slices
+ * @slices_held: the memory that its slices of remote records keep allocated
  * @waiter: wakes a parked request; the handler owns its entries
  * @deadline: when a parked request must end (kbr_clock_mono_ns(): ktime_get(), except in tests)
  * @received: when the last byte of the frame arrived (ktime_get())
@@ -119,6 +120,7 @@ struct kbr_request {
 	unsigned int slices_count;
 	unsigned int slices_room;
 	size_t slices_bytes;
+	size_t slices_held;
 	struct kbr_waiter waiter;
 	ktime_t deadline;
 	ktime_t received;

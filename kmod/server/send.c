@@ -134,7 +134,7 @@ static int kbr_conn_send_gathered(struct kbr_conn *conn, struct kbr_request *req
 static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bool more)
 {
 	struct kbr_buffer_cache __percpu *cache = conn->server->broker->buffer_cache;
-	size_t until = kbr_reply_until(req, conn->slice);
+	size_t until = kbr_reply_until(req, conn->slice), pos, len;
 	unsigned int left = req->slices_count - conn->slice;
 	const struct kbr_log_slice *slice;
 	u8 *buf = NULL;
@@ -153,9 +153,11 @@ static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bo
 	if (!left)
 		return 0;
 	slice = &req->slices[conn->slice].slice;
-	return kbr_conn_send_file(conn, slice->file, slice->pos + conn->slice_sent,
-				  slice->len - conn->slice_sent,
-				  more || left > 1 || until < req->reply.len);
+	pos = slice->pos + conn->slice_sent;
+	len = slice->len - conn->slice_sent;
+	more |= left > 1 || until < req->reply.len;
+	return likely(slice->seg) ? kbr_conn_send_file(conn, slice->file, pos, len, more) :
+	       kbr_conn_send_bytes(conn, kbr_tier_memory(slice).iov_base + pos, len, more);
 }
 
 /* Move the connection's place in the reply by the @len bytes that the socket has taken. */

@@ -448,6 +448,8 @@ bool kbr_conn_hoards(struct kbr_conn *conn);
 bool kbr_conn_waits_for_us(const struct kbr_conn *conn);
 /** kbr_conn_get_info() - describe @conn for netlink. Context: kbr_server.conns' lock */
 void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info);
+/** kbr_conn_may_grow() - is there memory for a large reply of @conn? If not, hoarders will go */
+bool kbr_conn_may_grow(struct kbr_conn *conn);
 /** kbr_conn_charge() - add @bytes, which may be negative, to the memory counted for frames and replies */
 void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 

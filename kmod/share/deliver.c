@@ -117,8 +117,11 @@ static bool kbr_share_reader_starved(int err)
 static void kbr_share_part_unreadable(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset, int err)
 {
 	/* The arrival of remote records wakes the queue. */
-	if (err == -EINPROGRESS)
+	if (err == -EINPROGRESS) {
+		if (!kbr_queue_ready(queue))
+			kbr_tier_urge(sp->part, offset);
 		return;
+	}
 	if (err == -ERANGE || err == -ESTALE) {
 		kbr_share_part_trim(queue, sp);
 		return;
@@ -323,7 +326,7 @@ static struct kbr_share_batch *kbr_share_part_seek(struct kbr_queue *queue, stru
 		err = kbr_share_part_read(queue, sp, offset, own);
 	/* A fatal signal can make a read fail, and the failure of a read ahead must not hold up the jobs before it. */
 	if (err && err != -ENOLCK && !fatal_signal_pending(current) && !kbr_share_reader_starved(err) &&
-	    offset == kbr_share_part_peek(queue, sp, &deliveries))
+	    (err == -EINPROGRESS || offset == kbr_share_part_peek(queue, sp, &deliveries)))
 		kbr_share_part_unreadable(queue, sp, offset, err);
 	return ERR_PTR(err);
 }

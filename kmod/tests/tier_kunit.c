@@ -4,6 +4,8 @@
  * and answers them from a copy of the log. Each batch has one record, and each segment ten.
  */
 #include <kunit/test.h>
+#include <linux/mm.h>
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
 
@@ -540,18 +542,18 @@ static void kbr_tt_test_read(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 1, 3 * tt->size), 4);
 	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 0, KBR_TT_STORE), 10);
 
-	/* The first read of an answer asks for the next, so a steady reader never waits. */
 	for (offset = 0; offset < KBR_TT_RECORDS; offset++) {
+		if (offset == 10)
+			KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_ask(tt, 10).id, 10, 20), 0);
 		kbr_tt_expect_record(tt, offset);
-		if (offset == 0 || offset == 10)
-			KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_take(tt, offset + 10).id,
-							   offset + 10, offset + 20), 0);
-		KUNIT_EXPECT_LE(test, atomic_long_read(&tt->tier->bytes), 20 * tt->size);
+		/* The clock stands still, so the reader is fast. */
+		if (offset == 10)
+			KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_take(tt, 20).id, 20, 30), 0);
 	}
 	KUNIT_EXPECT_TRUE(test, kbr_tt_is_idle(tt));
-	kbr_tt_sleep(60000);
+	kbr_tt_sleep(600000);
 	kbr_tier_tidy(tt->tier);
-	KUNIT_EXPECT_EQ(test, atomic_long_read(&tt->tier->bytes), 0);
+	KUNIT_EXPECT_EQ(test, tt->tier->bytes, 0);
 }
 
 /* The store has no aborted records, so an answer may begin behind the offset that was asked for. */
@@ -631,7 +633,7 @@ static void kbr_tt_test_bad_answers(struct kunit *test)
 				    "%s", cases[i].what);
 		/* Another job would only get the same answer. */
 		KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 15, 1), -EBADMSG);
-		KUNIT_EXPECT_EQ(test, atomic_long_read(&tt->tier->bytes), 0);
+		KUNIT_EXPECT_EQ(test, tt->tier->bytes, 0);
 		kbr_tt_sleep(60000);
 	}
 	KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_ask(tt, 15).id, 10, 20), 0);
@@ -693,24 +695,183 @@ static void kbr_tt_test_turns(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, count, 16);
 }
 
-/* A full cache holds jobs back, and gives up an answer only when its reader has had some time. */
-static void kbr_tt_test_memory(struct kunit *test)
+/* Answer @job with the one record at its key, in a batch of @len bytes. */
+static void kbr_tt_serve_large(struct kbr_tt *tt, struct kbroker_tier_job job, size_t len)
+{
+	struct kbroker_tier_answer answer = { .id = job.id, .first = job.key, .end = job.key + 1 };
+	u8 *data = kvzalloc(len, GFP_KERNEL);
+	__be32 length = cpu_to_be32(len - 12);
+
+	KUNIT_ASSERT_NOT_NULL(tt->test, data);
+	memcpy(data, tt->store + job.key * tt->size, tt->size);
+	memcpy(data + 8, &length, sizeof(length));
+	KUNIT_ASSERT_EQ(tt->test, kbr_tier_answer(tt->tier, &answer, data, len), 0);
+}
+
+/* A job asks for what fits into its reader's next read, even if the service rounds it up. */
+static void kbr_tt_test_sizes(struct kunit *test)
+{
+	static const size_t cases[][2] = {
+		{ 0, 1 }, { SZ_16K, SZ_8K }, { SZ_1M, SZ_1M - SZ_256K }, { SZ_64M, SZ_4M },
+	};
+	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
+		KUNIT_ASSERT_EQ(test, kbr_tt_map(tt->part, i, cases[i][0]), -EINPROGRESS);
+		KUNIT_EXPECT_EQ(test, kbr_tt_take(tt, i).max_bytes, cases[i][1]);
+		kbr_tier_abandon(tt->tier);
+	}
+}
+
+/* Only a fast reader gets larger jobs, and jobs for records that it has not asked for. */
+static void kbr_tt_test_pace(struct kunit *test)
 {
 	struct kbr_tt *tt = kbr_tt_begin_reading(test);
-	const long others = SZ_1G;
+	struct kbroker_tier_job job;
+	s64 at;
+
+	for (at = 0; at < 3; at++) {
+		kbr_tt_sleep(100);
+		job = kbr_tt_ask(tt, at);
+		KUNIT_EXPECT_EQ(test, job.max_bytes, 1);
+		kbr_tt_serve_large(tt, job, SZ_256K);
+		KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, at, 1), at + 1);
+		KUNIT_ASSERT_TRUE(test, kbr_tt_is_idle(tt));
+	}
+	job = kbr_tt_ask(tt, at);
+	KUNIT_EXPECT_EQ(test, job.max_bytes, SZ_512K);
+	for (; at < 12; at++) {
+		/* A slow store does not make the reader slow. */
+		KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, at, 1), -EINPROGRESS);
+		kbr_tt_sleep(500);
+		kbr_tt_serve_large(tt, job, job.max_bytes);
+		KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, at, 1), at + 1);
+		job = kbr_tt_take(tt, at + 1);
+	}
+	KUNIT_EXPECT_EQ(test, job.max_bytes, KBROKER_TIER_CHUNK_BYTES);
+
+	/* The reader pauses, and finds its records again. */
+	kbr_tt_serve_large(tt, job, job.max_bytes);
+	kbr_tt_sleep(120000);
+	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, at, 1), at + 1);
+	KUNIT_EXPECT_TRUE(test, kbr_tt_is_idle(tt));
+}
+
+/* As the module computes it */
+static long kbr_tt_budget(void)
+{
+	return clamp_t(long, totalram_pages() / 16 << PAGE_SHIFT, SZ_16M, SZ_256M);
+}
+
+/* A reader waits for @offset, and its answer takes a quarter of the cache. */
+static void kbr_tt_download(struct kbr_tt *tt, s64 offset)
+{
+	KUNIT_ASSERT_EQ(tt->test, kbr_tt_map(tt->part, offset, 1), -EINPROGRESS);
+	kbr_tier_urge(tt->part, offset);
+	kbr_tt_serve_large(tt, kbr_tt_take(tt, offset), kbr_tt_budget() / 4);
+	KUNIT_EXPECT_LE(tt->test, tt->tier->bytes, kbr_tt_budget());
+}
+
+static void kbr_tt_expect_held(struct kbr_tt *tt, s64 offset)
+{
 	struct kbroker_tier_job job;
 
-	KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_ask(tt, 0).id, 0, 10), 0);
-	atomic_long_add(others, &tt->tier->bytes);
-	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 20, 1), -EINPROGRESS);
-	KUNIT_EXPECT_EQ(test, kbr_tier_take(tt->tier, &job), -EBUSY);
-	kbr_tt_expect_record(tt, 0);
-	kbr_tt_sleep(5000);
-	KUNIT_EXPECT_EQ(test, kbr_tier_take(tt->tier, &job), -EBUSY);
-	KUNIT_EXPECT_EQ(test, atomic_long_sub_return(others, &tt->tier->bytes), 0);
-	kbr_tt_take(tt, 20);
-	/* The read of offset 0 has asked for nothing ahead. */
+	KUNIT_EXPECT_EQ(tt->test, kbr_tt_map(tt->part, offset, 1), -EINPROGRESS);
+	KUNIT_ASSERT_EQ(tt->test, kbr_tier_take(tt->tier, &job), -EBUSY);
+}
+
+/* While half of the cache has not been read, only searches and urgent jobs run. */
+static void kbr_tt_test_room(struct kunit *test)
+{
+	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+	s64 offset, found;
+
+	kbr_tt_download(tt, 0);
+	kbr_tt_download(tt, 2);
+	kbr_tt_expect_held(tt, 4);
+	KUNIT_EXPECT_EQ(test, kbr_partition_find_time(tt->part, 5, &offset, &found), -EINPROGRESS);
+	KUNIT_EXPECT_EQ(test, kbr_tt_say(tt, .id = kbr_tt_take(tt, 5).id, .first = -1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 0, SZ_1G), 1);
+	kbr_tt_serve_large(tt, kbr_tt_take(tt, 4), kbr_tt_budget() / 4);
+
+	/* A job is forgotten unless its reader asks again. */
+	kbr_tt_expect_held(tt, 6);
+	kbr_tt_sleep(1000);
 	KUNIT_EXPECT_TRUE(test, kbr_tt_is_idle(tt));
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_busy(tt->part, KBROKER_TIER_RECORDS, 6));
+	kbr_tt_expect_held(tt, 6);
+
+	/* The answer that was read makes room, although it was used last. */
+	kbr_tt_download(tt, 6);
+	kbr_tt_download(tt, 8);
+	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 2, 1), 3);
+	kbr_tt_expect_held(tt, 0);
+
+	/* If the whole cache is unread, even an urgent job waits, but only for a second. */
+	kbr_tier_urge(tt->part, 0);
+	kbr_tt_expect_held(tt, 0);
+	kbr_tt_sleep(1000);
+	kbr_tt_serve_large(tt, kbr_tt_take(tt, 0), kbr_tt_budget() / 4);
+	KUNIT_EXPECT_LE(test, tt->tier->bytes, kbr_tt_budget());
+
+	/* Answers whose readers have left hold up nobody. */
+	kbr_tt_sleep(10000);
+	kbr_tt_ask(tt, 4);
+}
+
+/* Unsent responses keep their records, and take no room in the cache. */
+static void kbr_tt_test_stalled(struct kunit *test)
+{
+	struct kbr_log_slice *slices = kunit_kcalloc(test, 6, sizeof(*slices), GFP_KERNEL);
+	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+	u8 batch[8];
+	int i;
+
+	KUNIT_ASSERT_NOT_NULL(test, slices);
+	for (i = 0; i < 6; i++) {
+		kbr_tt_serve_large(tt, kbr_tt_ask(tt, 2 * i), kbr_tt_budget() / 4);
+		KUNIT_ASSERT_EQ(test, kbr_tier_map(tt->part, 2 * i, SZ_1G, &slices[i]), 1);
+		KUNIT_EXPECT_LE(test, tt->tier->bytes, kbr_tt_budget());
+	}
+	for (i = 0; i < 6; i++) {
+		KUNIT_EXPECT_EQ(test, kbr_tier_memory(&slices[i]).iov_len, kbr_tt_budget() / 4);
+		KUNIT_EXPECT_EQ(test, kbr_file_read(slices[i].file, batch, 8, slices[i].pos), 8);
+		KUNIT_EXPECT_EQ(test, memcmp(batch, tt->store + 2 * i * tt->size, 8), 0);
+		kbr_log_unmap(&slices[i]);
+	}
+}
+
+/* The oldest job decides, whether it is queued, taken or repeated. */
+static void kbr_tt_test_late(struct kunit *test)
+{
+	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+	u64 id;
+	int i;
+
+	KUNIT_EXPECT_EQ(test, kbr_tt_map(tt->part, 0, 1), -EINPROGRESS);
+	kbr_tt_sleep(9999);
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_late(tt->part));
+	kbr_tt_sleep(1);
+	KUNIT_EXPECT_TRUE(test, kbr_tier_is_late(tt->part));
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_late(kbr_topic_partition(tt->topic, 1)));
+	id = kbr_tt_take(tt, 0).id;
+	KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, kbr_tt_ask(tt, 20).id, 20, 30), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_tier_is_late(tt->part));
+	KUNIT_ASSERT_EQ(test, kbr_tt_serve(tt, id, 0, 10), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_late(tt->part));
+
+	for (i = 1; i <= 11; i++) {
+		id = kbr_tt_ask(tt, 15).id;
+		kbr_tt_sleep(1000);
+		KUNIT_ASSERT_EQ(test, kbr_tt_say(tt, .id = id, .error = EAGAIN), 0);
+		KUNIT_EXPECT_EQ(test, kbr_tier_is_late(tt->part), i >= 10);
+	}
+	/* The reader has given up. */
+	kbr_tt_sleep(5000);
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_late(tt->part));
+	kbr_tt_ask(tt, 15);
+	KUNIT_EXPECT_FALSE(test, kbr_tier_is_late(tt->part));
 }
 
 /* The store may have other records in a new leader epoch, so no earlier answer counts. */
@@ -763,6 +924,37 @@ static void kbr_tt_test_time(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_tt_take(tt, 7).end, KBR_TT_RECORDS);
 }
 
+/* Search for the largest timestamp, and let the service find @offset with @timestamp. */
+static s64 kbr_tt_newest(struct kbr_tt *tt, s64 offset, s64 timestamp)
+{
+	s64 at, found;
+	u64 id;
+
+	KUNIT_ASSERT_EQ(tt->test, kbr_partition_find_latest_time(tt->part, &at, &found),
+			-EINPROGRESS);
+	id = kbr_tt_take(tt, KBROKER_TIER_NEWEST).id;
+	KUNIT_EXPECT_EQ(tt->test, kbr_tt_say(tt, .id = id, .first = offset, .timestamp = timestamp),
+			0);
+	return kbr_partition_find_latest_time(tt->part, &at, &found) ?: at;
+}
+
+static void kbr_tt_test_newest(struct kunit *test)
+{
+	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+
+	KUNIT_EXPECT_EQ(test, kbr_tt_newest(tt, 12, S64_MAX - 1), 12);
+	KUNIT_EXPECT_EQ(test, kbr_tt_search(tt, S64_MAX), -1);
+	kbr_tt_sleep(60000);
+	/* A service of 0.6.0 finds nothing. */
+	KUNIT_EXPECT_GE(test, kbr_tt_newest(tt, -1, -1), KBR_TT_LOCAL);
+	kbr_tt_sleep(60000);
+	KUNIT_EXPECT_GE(test, kbr_tt_newest(tt, 12, 0), KBR_TT_LOCAL);
+	/* The answer does not cover the records that have left the disk since. */
+	KUNIT_ASSERT_EQ(test, kbr_tt_report(tt->part, .end = KBR_TT_RECORDS), 0);
+	kbr_tt_retain(tt, tt->part);
+	KUNIT_EXPECT_EQ(test, kbr_tt_newest(tt, 35, S64_MAX - 1), 35);
+}
+
 /* A response that is being sent keeps its records beyond the broker's stop. */
 static void kbr_tt_test_stop(struct kunit *test)
 {
@@ -784,7 +976,7 @@ static void kbr_tt_test_stop(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_file_read(slice.file, batch, tt->size, slice.pos), slice.len);
 	KUNIT_EXPECT_EQ(test, memcmp(batch, tt->store + 4 * tt->size, tt->size), 0);
 	kbr_log_unmap(&slice);
-	KUNIT_EXPECT_EQ(test, atomic_long_read(&tt->tier->bytes), 0);
+	KUNIT_EXPECT_EQ(test, tt->tier->bytes, 0);
 }
 
 static struct kunit_case kbr_tt_cases[] = {
@@ -806,9 +998,14 @@ static struct kunit_case kbr_tt_cases[] = {
 	KUNIT_CASE(kbr_tt_test_bad_answers),
 	KUNIT_CASE(kbr_tt_test_failures),
 	KUNIT_CASE(kbr_tt_test_turns),
-	KUNIT_CASE(kbr_tt_test_memory),
+	KUNIT_CASE(kbr_tt_test_sizes),
+	KUNIT_CASE(kbr_tt_test_pace),
+	KUNIT_CASE(kbr_tt_test_room),
+	KUNIT_CASE(kbr_tt_test_stalled),
+	KUNIT_CASE(kbr_tt_test_late),
 	KUNIT_CASE(kbr_tt_test_epoch),
 	KUNIT_CASE(kbr_tt_test_time),
+	KUNIT_CASE(kbr_tt_test_newest),
 	KUNIT_CASE(kbr_tt_test_stop),
 	{}
 };

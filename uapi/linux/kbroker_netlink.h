@@ -560,7 +560,8 @@ enum kbroker_audit_kind {
  *   running on this broker
  * @KBROKER_REMOTE_STATE_LOADING: the service has not yet compared the store
  *   with the log in this leader epoch
- * @KBROKER_REMOTE_STATE_FAILING: the last request to the store has failed
+ * @KBROKER_REMOTE_STATE_FAILING: the last request to the store has failed, or
+ *   one has waited for 10 seconds
  * @KBROKER_REMOTE_STATE_NOT_OWNER: this broker does not own the store, and
  *   only reads it
  * @KBROKER_REMOTE_STATE_CONFLICT: two topics use the same records in the

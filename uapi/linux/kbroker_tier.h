@@ -13,12 +13,13 @@
  *
  * read() waits until a reader needs the store, and returns one struct kbroker_tier_job. Several
  * threads can wait at once. It returns 0 when the broker stops: then close the file. Jobs are held
- * back while the answers to earlier ones use too much memory.
+ * back while the answers to earlier ones have not been read.
  *
  * write() or writev() takes one struct kbroker_tier_answer, and for records the batches behind it.
  * Every job needs an answer. The call fails with ENOENT if the job is no longer wanted, and with
  * EINVAL if the answer is malformed; its readers then get EBADMSG. Readers ask again for the jobs
- * of a closed file.
+ * of a closed file. A partition counts as failing while one of its jobs has had no answer, or only
+ * EAGAIN, for 10 seconds.
  *
  * Integers are in the byte order of the machine, and times are milliseconds since 1970.
  */
@@ -33,11 +34,15 @@
 
 /* An answer should have at most this many bytes of batches, unless its first batch is larger. */
 #define KBROKER_TIER_CHUNK_BYTES	(4u << 20)
+/* The service may round the range of a job out to blocks of at most this size. */
+#define KBROKER_TIER_BLOCK_BYTES	(256u << 10)
 
 /* The job asks for the batches from an offset on. */
 #define KBROKER_TIER_RECORDS	0
 /* The job asks for the first record whose timestamp is at least a given one. */
 #define KBROKER_TIER_TIME	1
+/* With this timestamp, it asks for the first record that has the largest one. 0.6.0 finds none. */
+#define KBROKER_TIER_NEWEST	0x7fffffffffffffffLL
 
 /**
  * struct kbroker_tier_job - a read of the store
@@ -47,8 +52,8 @@
  * @leader_epoch: the epoch in which this broker leads it
  * @kind: KBROKER_TIER_RECORDS or KBROKER_TIER_TIME
  * @max_bytes: for records, how many bytes of batches the broker wants from @key on; 0 stands for
- *	KBROKER_TIER_CHUNK_BYTES. The service may round the range out to its blocks of at most
- *	256 KiB, and an answer has at least one batch. The broker also accepts a whole object
+ *	KBROKER_TIER_CHUNK_BYTES. An answer has at least one batch. The broker also accepts a whole
+ *	object
  * @reserved: the former name of @max_bytes
  * @key: the offset or the timestamp
  * @start: the log start; a search ignores the records below it

@@ -835,7 +835,7 @@ definitions:
         doc: the service has not yet compared the store with the log in this leader epoch
       -
         name: failing
-        doc: the last request to the store has failed
+        doc: the last request to the store has failed, or one has waited for 10 seconds
       -
         name: not-owner
         doc: this broker does not own the store, and only reads it

@@ -111,7 +111,7 @@ struct kbr_fetch_state {
  * @producers_sum: bytes of all such snapshots
  * @left: bytes of records that still fit
  * @have: bytes counted towards the request's min_bytes
- * @remote: memory of the downloads that the response keeps in use
+ * @missed: the first partition whose remote records have not arrived, or NULL
  * @now: the response has something urgent, such as an error, and must be sent without waiting
  * @hints: the response names the current leader of a partition
  */
@@ -129,7 +129,7 @@ struct kbr_fetch_answer {
 	size_t producers_sum;
 	s64 left;
 	s64 have;
-	size_t remote;
+	struct kbr_fetch_part *missed;
 	bool now;
 	bool hints;
 };
@@ -379,8 +379,11 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 		ret = kbr_fetch_map_committed(fp, max, slice, &answer->aborted);
 	else
 		ret = kbr_partition_map(fp->part, &fp->pos, max, slice, &fp->now);
-	if (ret == 1 && ((slice->len > max && req->slices_bytes) ||
-			 (unlikely(!slice->seg) && !kbr_tier_may_pin(&answer->remote, slice)))) {
+	if (ret == 1 && unlikely(!slice->seg) && !kbr_conn_may_grow(req->conn)) {
+		kbr_log_unmap(slice);
+		return -EINPROGRESS;
+	}
+	if (ret == 1 && slice->len > max && req->slices_bytes) {
 		/* Only the response's first batch may exceed the limits, which guarantees the consumer's progress. */
 		kbr_log_unmap(slice);
 		answer->have += max;
@@ -624,6 +627,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->watch = fp->told.hw;
 	/* Remote records are on their way. Any wake-up of the partition may bring them. */
 	if (unlikely(ret == -EINPROGRESS)) {
+		answer->missed = answer->missed ?: fp;
 		fp->watch = -1;
 		fp->mark.size = 0;
 		ret = 0;
@@ -717,6 +721,9 @@ static int kbr_fetch_answer(struct kbr_request *req, struct kbr_fetch_answer *an
 	kvfree(answer->aborted.txn);
 	if (err)
 		return err;
+	/* One download keeps the client busy. The others wait for room in the cache. */
+	if (unlikely(answer->missed) && (!req->slices_held || answer->have < state->min_bytes))
+		kbr_tier_urge(answer->missed->part, answer->missed->offset);
 	kbr_fetch_end_topic(req, answer);
 	kbr_wire_writer_patch_count(w, answer->topics_at, answer->topics);
 	if (answer->hints && req->header.version >= KBR_FETCH_ENDPOINTS)

@@ -182,7 +182,8 @@ static bool kbr_list_offsets_is_searching(struct kbr_partition *part, s64 timest
 	s64 start = kbr_log_start(&part->log), offset, found;
 
 	return kbr_log_is_remote(&part->log, start - 1) &&
-	       kbr_tier_find_time(part, timestamp, start, &offset, &found) == -EINPROGRESS;
+	       kbr_tier_find_time(part, timestamp < 0 ? KBROKER_TIER_NEWEST : timestamp, start,
+				  &offset, &found) == -EINPROGRESS;
 }
 
 static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
@@ -214,7 +215,8 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		err = kbr_replica_check_leader(part);
 	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
 		kbr_list_offsets_sync(req, part);
-	if (!err && timestamp >= 0 && kbr_list_offsets_is_searching(part, timestamp))
+	if (!err && kbr_list_offsets_searches(timestamp) &&
+	    kbr_list_offsets_is_searching(part, timestamp))
 		kbr_list_offsets_await(req, &(struct kbr_awaited_sync) {
 			.part = part, .last = -1, .timestamp = timestamp,
 		});

@@ -171,7 +171,8 @@ static bool kbr_share_reply_part(struct kbr_request *req, const struct kbr_sessi
 	kbr_share_reply_leader(req, st, sp->index, ret == -EREMOTE || ack_err == -EREMOTE);
 	if (sr->fetches) {
 		kbr_put_bytes_length(w, ret > 0 ? fetch.slice.len : 0);
-		if (ret > 0 && kbr_request_add_slice(req, st->topic, &fetch.slice))
+		if (ret > 0 && (kbr_request_add_slice(req, st->topic, &fetch.slice) ||
+				(req->slices_held && !kbr_conn_may_grow(req->conn))))
 			w->err = -ENOMEM;
 		kbr_put_count(w, count);
 	}

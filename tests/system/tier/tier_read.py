@@ -105,6 +105,25 @@ def list_offsets(name):
         equal("Python starts at a time", them.poll(LONG).offset, 150)
 
 
+def newest(name):
+    def stamp(offset):
+        return time_of({50: 900, 130: 800, 170: 800}.get(offset, offset))
+    tiered(name)
+    offload(name, 100, 100, 100, timestamp=stamp)
+    conn = Connection()
+    equal("the largest timestamp is found in the store",
+          list_offset(conn, name, MAX_TIMESTAMP), (0, time_of(900), 50))
+    equal("no record has the largest possible time",
+          list_offset(conn, name, (1 << 63) - 1), (0, -1, -1))
+    kbroker("partition", "delete-records", name, "0", "--offset", "60")
+    keep_local(name)
+    fill(name, 10, timestamp=time_of(800))
+    equal("deleted records do not count, and of equal ones the first does",
+          list_offset(conn, name, MAX_TIMESTAMP), (0, time_of(800), 130))
+    fill(name, 10, timestamp=time_of(801))
+    equal("a newer one on the disk wins", list_offset(conn, name, MAX_TIMESTAMP)[2], 310)
+
+
 def devices(name):
     path = both_tiers(name, 200, 50)
     fd = open_(path, POLLED)
@@ -211,8 +230,8 @@ def across(name):
 
 def main(_):
     listen()
-    each_part(fetch, session, list_offsets, devices, now, overtaken, groups, libraries, aborted_end,
-              across)
+    each_part(fetch, session, list_offsets, newest, devices, now, overtaken, groups, libraries,
+              aborted_end, across)
 
 
 run(main, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")

@@ -335,11 +335,76 @@ static int search_time(struct reading *r)
 	return ret < 0 ? ret : 0;
 }
 
+/* Is @timestamp larger than that of the answer so far, or equal and at a lower @offset? */
+static bool is_newest(const struct reading *r, int64_t timestamp, int64_t offset)
+{
+	return timestamp > r->answer.timestamp ||
+	       (timestamp == r->answer.timestamp && offset < r->answer.first);
+}
+
+static int take_newest(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec)
+{
+	struct reading *r = arg;
+
+	(void)batch;
+	if (is_newest(r, rec->timestamp, rec->offset)) {
+		r->answer.first = rec->offset;
+		r->answer.timestamp = rec->timestamp;
+	}
+	return 0;
+}
+
+/*
+ * Chooses the piece after the one with the time *@newest_ms at *@offset, by falling time and then
+ * by rising offset. Returns 1 if no further piece can improve the answer.
+ */
+static int choose_newest(struct reading *r, int64_t *newest_ms, int64_t *offset)
+{
+	int64_t best_ms = -1, best = -1, at, ms;
+	int err = 0;
+
+	pthread_mutex_lock(&r->session->lock);
+	for (at = r->job.start; at < r->job.end && err != -EAGAIN; at = r->piece.end) {
+		err = choose(r, at);
+		ms = err ? -1 : r->object.newest_ms;
+		if (ms > best_ms && (ms < *newest_ms || (ms == *newest_ms && at > *offset))) {
+			best_ms = ms;
+			best = at;
+		}
+	}
+	if (err != -EAGAIN)
+		err = best >= 0 && is_newest(r, best_ms, best) ? choose(r, best) : 1;
+	pthread_mutex_unlock(&r->session->lock);
+	*newest_ms = best_ms;
+	*offset = best;
+	return err;
+}
+
+/* An object's time may be that of a marker or of a deleted record, so this can read several. */
+static int search_newest(struct reading *r)
+{
+	int64_t newest_ms = INT64_MAX, offset = -1;
+	int ret;
+
+	r->answer.first = -1;
+	r->answer.timestamp = -1;
+	while (!(ret = choose_newest(r, &newest_ms, &offset) ?: settle(r, read_whole(r)))) {
+		ret = kb_batches_walk(r->buffer.data, r->len, offset, r->piece.end, take_newest, r);
+		if (ret) {
+			r->answer.first = offset;
+			r->answer.end = r->piece.end;
+			return ret == -ENOMEM ? -EAGAIN : -EBADMSG;
+		}
+	}
+	return ret < 0 ? ret : 0;
+}
+
 /* Returns whether the job has got its answer. */
 static bool answer(struct reading *r)
 {
 	struct kb_session *s = r->session;
-	int err = r->job.kind == KBROKER_TIER_TIME ? search_time(r) : read_records(r);
+	int err = r->job.kind != KBROKER_TIER_TIME ? read_records(r) :
+		  r->job.key == KBROKER_TIER_NEWEST ? search_newest(r) : search_time(r);
 
 	if (err == -EAGAIN)
 		return false;
