@@ -19,7 +19,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
-COMMAND	:= json s3xml s3ini manifest ledger tier
+COMMAND	:= json s3xml s3ini manifest ledger tier tierobject
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token
 
 INSTRUMENT := -O1 -g -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
@@ -49,6 +49,7 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml \
 	$(addprefix backup/format/,finished manifest manifest_read manifest_write pauses settings values) \
 	backup/store/digest backup/ledger/text backup/ledger/extent transfer/catalog \
+	backup/store/store tier/object tier/table \
 	tier/history tier/index tier/keys) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
@@ -77,7 +78,8 @@ $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/tools/common/text.o $(BUILD)/kmod/base/
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
 $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
 # The files of their parsers also have requests to the kernel, which they never make.
-$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier: FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
+$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject: \
+	FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
 $(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
 $(BUILD)/token: $(TOKEN_ALL)
 $(BUILD)/token: FUZZ_LIBS = $(shell $(PKG_CONFIG) --libs jose)

@@ -20,6 +20,8 @@ static void check_key(const char *key)
 	case KB_TIER_KEY_OBJECT:
 		FUZZ_HOLDS(!strcmp(key, kb_tier_object_key(&parsed.folder, &parsed.object, again)));
 		FUZZ_HOLDS(parsed.object.first >= 0 && parsed.object.first < parsed.object.end);
+		FUZZ_HOLDS(!!strstr(key, KB_KEY_RANGED) ==
+			   !!(parsed.object.branch.id & KB_TIER_BRANCH_BIT));
 		break;
 	case KB_TIER_KEY_MARKER:
 		FUZZ_HOLDS(!strcmp(key, kb_tier_marker_key(&parsed.folder, &parsed.marker, again)));

@@ -2,20 +2,22 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Objects are missing or damaged, the broker crashes, and it loses the file with its log starts."""
 import glob
+import hashlib
 import os
 import pathlib
 import re
+import struct
 import subprocess
 
-from backup_lib import flip
-from device_lib import DIR, kbroker, open_
+from backup_lib import flip, now_ms
+from device_lib import DIR, batch, crc32c, kbroker, open_
 from hold_lib import OFTEN
 from listener_client import Connection, listen
 from queue_lib import Worker, values_of
 from tap import equal, say
 from tier_client import CORRUPT_MESSAGE, cat, end_of, start_cat, take_bytes
-from tier_lib import (each_part, extent, fill, first_stored, in_state, lines, objects, offload,
-                      offloaded, offsets, run, tiered, until, values)
+from tier_lib import (batches_of, both_tiers, each_part, extent, fill, first_stored, in_state,
+                      lines, objects, offload, offloaded, offsets, run, tiered, until, values)
 from waits import comes_true, wait_for
 
 
@@ -60,6 +62,34 @@ def losses(_, service):
     loss("short", cut, 20)
     loss("first", os.unlink, 0, service.restart)
     loss("last", os.unlink, 20, service.restart)
+
+
+def lengthen(path):
+    """Give the last batch of an object of one block 20 records, as another history could have."""
+    end = extent(path)[1]
+    data = batches_of(path)[:-len(batch(values(end - 10, end)))] + \
+        batch(values(end - 10, end + 10), base_offset=end - 10)
+    fields = path.name.split("-")
+    fields[3] = f"{end + 10:020}"
+    table = b""
+    if path.name.endswith(".v2.log"):
+        table = struct.pack(">qqII", end + 10, now_ms(), len(data), crc32c(data))
+    fields[7] = hashlib.sha256(table or data).hexdigest() + fields[7][64:]
+    path.with_name("-".join(fields)).write_bytes(data + table)
+    path.unlink()
+
+
+def spanning_batch(name, service):
+    path = both_tiers(name, 30, 30)
+    service.kill()
+    lengthen(pathlib.Path(next(each for each in objects(name) if extent(each)[1] == 30)))
+    service.start()
+    output, errors = end_of(start_cat(path))
+    say(output == lines(0, 20) and b"Bad message" in errors,
+        "a reader does not skip a batch that spans the local start", len(output), errors)
+    equal("neither does a Fetch", Connection().fetch(name, 0, 25)[0], CORRUPT_MESSAGE)
+    at = until(name, lambda at: at.remote_lost_end)
+    equal("the partition shows the offsets", (at.remote_lost_start, at.remote_lost_end), (20, 30))
 
 
 def queue(name, _):
@@ -120,7 +150,7 @@ def lost_start(name, service):
 
 def main(service):
     listen()
-    each_part(losses, queue, crashes, lost_start, given=(service,))
+    each_part(losses, spanning_batch, queue, crashes, lost_start, given=(service,))
 
 
 run(main, "offsets.topic.num.partitions=1")

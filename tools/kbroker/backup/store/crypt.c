@@ -124,7 +124,8 @@ static bool has_segments(const char *key)
 {
 	size_t len = strlen(key), ending = strlen(KB_KEY_RANGED);
 
-	return begins(key, KB_KEY_TIER) && len > ending && !strcmp(key + len - ending, KB_KEY_RANGED);
+	return begins(key, KB_KEY_TIER) && len > ending &&
+	       !strcmp(key + len - ending, KB_KEY_RANGED);
 }
 
 /* The bytes that are encrypted at a time */
