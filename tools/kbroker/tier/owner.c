@@ -292,8 +292,8 @@ static int verify(struct kb_tier_owner *owner, bool renew)
 	int ret;
 
 	if (!strcmp(broker->token, NOBODY))
-		return kb_store_fail(0, "the directory of %s was moved, copied or rolled back" PAUSED,
-				     broker->clustered ? "a node" : "this broker");
+		return kb_store_fail(0, "the directory of %s was moved, copied or rolled back%s",
+				     broker->clustered ? "a node" : "this broker", PAUSED);
 	ret = kb_owner_file_read(owner->store, &file);
 	if (ret == -ENOENT)
 		ret = claim(owner, &file);

@@ -55,7 +55,7 @@ struct kb_marks {
 	struct kb_mark here;
 };
 
-/** enum kb_marks_verdict - what the marks say about the directory */
+/** enum kb_marks_verdict - the state of the directory, according to the marks */
 enum kb_marks_verdict {
 	KB_MARKS_MOVED,		/* it has another identity than its mark */
 	KB_MARKS_OVERTAKEN,	/* another copy has renewed the store's mark */

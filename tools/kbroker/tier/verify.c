@@ -16,6 +16,10 @@
 #include "tier/lineage.h"
 #include "tier/overview.h"
 
+#define HINT_LOST \
+	"put the objects back from a copy of the store, or give up their records with " \
+	"'kbroker partition delete-records'"
+
 /**
  * struct range - the offsets that a partition must have in the store
  * @kept: the first one that a backup may need
@@ -284,9 +288,8 @@ static int refuse(const struct kb_tier_entry *former, size_t faulty, size_t chec
 		kb_asprintf("%s may have lost its %s; 'kbroker tier attach --as NAME -- %s' %s",
 			    former->name, KB_CONFIG_TIER_ID, former->folder->id,
 			    "makes its former tier readable as another topic");
-	int ret = kb_fail(EBADMSG, hint ?: "put the objects back from a copy of the store, "
-			  "or give up their records with 'kbroker partition delete-records'",
-			  "tiers that are not whole: %zu of %zu", faulty, checked);
+	int ret = kb_fail(EBADMSG, hint ?: HINT_LOST, "tiers that are not whole: %zu of %zu",
+			  faulty, checked);
 
 	free(hint);
 	return ret;

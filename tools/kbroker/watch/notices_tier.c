@@ -18,6 +18,8 @@
 #define USUAL_LAG_BYTES	(2 * KBROKER_TIER_CHUNK_BYTES)
 
 #define SERVICE_LOG	"journalctl -e -u kbroker-tier"
+#define OWN_ADVICE \
+	"If the disk was only moved, or the owner is permanently gone, run 'kbroker tier own'."
 
 /* @words are a subcommand of kbroker; without them, the finding points to the service's log. */
 static const struct trouble {
@@ -36,9 +38,7 @@ static const struct trouble {
 	  "New records stay on the disk, and readers of old ones may wait." },
 	{ KBROKER_REMOTE_STATE_NOT_OWNER, "tier_not_owner", KB_NOTICE_WARNING,
 	  "This broker does not own the remote storage",
-	  "Uploads are paused, so new records stay on the disk. If the disk was only moved, "
-	  "or the former owner is permanently gone, run 'kbroker tier own'.",
-	  "tier own --help" },
+	  "Uploads are paused, so new records stay on the disk. " OWN_ADVICE, "tier own --help" },
 	{ KBROKER_REMOTE_STATE_CONFLICT, "tier_conflict", KB_NOTICE_ERROR,
 	  "Two topics use the same records in the remote storage",
 	  "New records stay on the disk until one of the topics is deleted.", "tier list" },
