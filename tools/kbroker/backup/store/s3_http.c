@@ -376,6 +376,7 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	if (strcmp(a->request->method, "PUT"))
 		return SET(CUSTOMREQUEST, a->request->method);
 	SET(UPLOAD, 1L);
+	SET(UPLOAD_BUFFERSIZE, 512L << 10);
 	SET(UPLOAD_BUFFERSIZE, 256L << 10);
 	SET(INFILESIZE_LARGE, (curl_off_t)a->request->len);
 	SET(READFUNCTION, on_read);
