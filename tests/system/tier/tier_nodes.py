@@ -35,7 +35,7 @@ def all_read(what, name, nodes, wanted):
     equal(what, [node.id for node in nodes if cat(device(name, node=node)) != wanted], [])
 
 
-def run(*parts):
+def run(*parts, **options):
     """Each part gets the name of its topic and the nodes.
 
     The topic is deleted afterwards, because the last comparison of the replicas reads without
@@ -50,4 +50,4 @@ def run(*parts):
             for part in parts:
                 part(part.__name__, nodes)
                 nodes[0].run("topic", "delete", "--now", part.__name__)
-    cluster_nodes.run(main, failover=True, kind=Survivor)
+    cluster_nodes.run(main, failover=True, kind=Survivor, **options)

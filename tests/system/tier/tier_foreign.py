@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The store has two histories of a log. A reader gets that of its broker, or else an error."""
+import os
+
+from backup_lib import PLACE
+from device_lib import DIR, kbroker
+from listener_client import Connection, listen
+from tap import equal
+from tier_client import CORRUPT_MESSAGE, fetched
+from tier_disks import OTHER, roll_back, run, snapshot, switch
+from tier_lib import LOCATION, in_state, keep_local
+
+
+def replaced(common, count, per_batch):
+    """A clone discards the original's offsets 100 to 199, and uploads @count records of its own.
+
+    Return both ledgers. The original runs again, and has 20 more records on its disk.
+    """
+    common.offload(100)
+    snapshot(OTHER)
+    original, clone = common.fork("original"), common.fork("clone")
+    original.offload(100)
+    keep_local(common.name)
+    original.write(20)
+    switch(OTHER)
+    kbroker("tier", "own", "--yes", "--discard")
+    clone.offload(count, per_batch=per_batch)
+    clone.is_read("the new owner reads its records")
+    switch(DIR)
+    in_state(common.name, "not-owner")
+    return original, clone
+
+
+def former_owner(common, _):
+    original, clone = replaced(common, 100, 10)
+    original.is_read("so does the former owner")
+    equal("whose tier is whole", original.verified(), (0, []))
+    with original.objects_lost():
+        switch(DIR)
+        original.fails_at("without its own objects it fails, and takes no others", 100, 200)
+        listen()
+        equal("so does a Fetch", Connection().fetch(common.name, 0, 150)[0], CORRUPT_MESSAGE)
+    switch(OTHER)
+    with clone.objects_lost():
+        switch(OTHER)
+        clone.fails_at("the new owner does not fall back on the discarded records", 100, 200)
+    clone.is_read_again("it reads its own when they are back")
+
+
+def spanning_batch(common, _):
+    """The clone's one batch has the offsets 100 to 209, and the original's disk begins at 200."""
+    kbroker("topic", "alter", common.name, "--config", "segment.bytes=32768")
+    original, _ = replaced(common, 110, 110)
+    original.is_read("the former owner skips nothing where a foreign batch spans its local start")
+    listen()
+    equal("nor does a Fetch", [at for at, _ in fetched(Connection(), common.name, 0, original.end)],
+          list(range(original.end)))
+    with original.objects_lost():
+        switch(DIR)
+        original.fails_at("without its own objects it fails, and leaves no silent gap", 100, 200)
+
+
+def attached(first, _):
+    first.offload(100)
+    snapshot()
+    second = first.fork("second")
+    first.offload(100)
+    os.mkdir(OTHER)
+    switch(OTHER)
+    kbroker("broker", "alter", "--config", f"{LOCATION}={PLACE}")
+    kbroker("tier", "attach", first.name)
+    third = first.fork("third")
+    third.write(10)
+
+    switch(DIR)
+    roll_back()
+    kbroker("tier", "own", "--yes", "--discard")
+    second.offload(150)
+    second.is_read("the original was rolled back, and has uploaded other records")
+    switch(OTHER)
+    third.is_read("a broker that had attached the tier keeps reading what it attached")
+
+
+run(former_owner, spanning_batch, attached)
