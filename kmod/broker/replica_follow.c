@@ -135,7 +135,7 @@ int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
 			kbr_log_tier_drop(log);
 		kbr_log_raise_floor(log, fetched->floor);
 		if (fetched->history.at && fetched->start == kbr_log_start(log) &&
-		    fetched->prior_epoch <= leader_epoch)
+		    kbr_log_last_epoch(log) < 0 && fetched->prior_epoch <= leader_epoch)
 			kbr_log_note_prior_epoch(log, fetched->prior_epoch);
 	}
 	srcu_read_unlock(&broker->io, idx);
@@ -511,12 +511,18 @@ int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 	err = kbr_replica_check_follower(part, leader_epoch);
 	if (err)
 		goto out;
+	/* A leader that has forgotten the epoch before its start cannot compare an empty log. */
+	if (start == kbr_log_end(&part->log) && diverging->start == start &&
+	    diverging->end == start && diverging->epoch == kbr_log_last_epoch(&part->log)) {
+		kbr_log_note_prior_epoch(&part->log, -1);
+		goto out;
+	}
 	cut = kbr_replica_find_cut(part, diverging);
 	err = kbr_replica_set_aside(part, max(cut.to, start));
 	if (err)
 		goto out;
 	if (cut.restart && cut.to < start && kbr_log_has_remote(&part->log))
-		pr_warn_ratelimited("%s: %s-%u: the leader lacks records below offset %lld that only the remote storage has; replacing them\n",
+		pr_warn_ratelimited("%s: %s-%u: the leader lacks records below offset %lld that only the remote storage has, or cannot verify them; replacing them\n",
 				    broker->name, part->topic->name, part->index, start);
 	err = cut.restart ? kbr_replica_reset_log(part, cut.to) : kbr_replica_cut(part, &cut);
 	if (kbr_log_end(&part->log) <= part->replicas->set_aside)

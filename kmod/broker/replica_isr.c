@@ -37,19 +37,23 @@ static int kbr_replica_check_fetch(const struct kbr_replicas *reps,
 static bool kbr_replica_diverges(struct kbr_partition *part, const struct kbr_replica_fetch *fetch,
 				 struct kbr_replica_diverging *diverging)
 {
-	s64 start;
+	const struct kbr_replica_state *state = &part->replicas->state;
+	s64 start = kbr_log_start(&part->log);
 
 	if (fetch->last_epoch < 0) {
 		/* An empty log cannot differ, but it may start beyond the leader's log end. */
 		diverging->epoch = fetch->leader_epoch;
 		diverging->end = kbr_log_end(&part->log);
+		/* But an unclean election may have dropped its records in remote storage. */
+		if (unlikely(state->unclean_epoch) && READ_ONCE(part->topic->config.log.tiered) &&
+		    !kbr_id_set_has(&state->isr, fetch->id))
+			diverging->end = start;
 		return fetch->offset > diverging->end;
 	}
 	kbr_log_epoch_end(&part->log, fetch->last_epoch, &diverging->epoch, &diverging->end);
 	if (diverging->epoch < fetch->last_epoch || diverging->end < fetch->offset)
 		return true;
 	/* A log that ends at the leader's start, in an epoch that the leader has forgotten, cannot be verified. */
-	start = kbr_log_start(&part->log);
 	return fetch->offset == start && kbr_log_epoch_at(&part->log, start - 1) < 0 &&
 	       fetch->last_epoch < kbr_log_epoch_at(&part->log, start);
 }

@@ -89,7 +89,8 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 	return !lp->in_session || pos->end != lp->offset || pos->start != lp->start ||
 	       pos->synced != lp->synced || pos->leader_epoch != lp->epoch ||
 	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned ||
-	       pos->history != lp->history || (deferred && !lp->defers);
+	       pos->history != lp->history || pos->last_epoch != lp->last_epoch ||
+	       (deferred && !lp->defers);
 }
 
 static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
@@ -137,6 +138,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	lp->synced = pos->synced;
 	lp->cleaned = pos->cleaned;
 	lp->history = pos->history;
+	lp->last_epoch = pos->last_epoch;
 	lp->epoch = pos->leader_epoch;
 	lp->partition_epoch = pos->partition_epoch;
 }

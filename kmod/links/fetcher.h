@@ -88,6 +88,7 @@ struct kbr_fetcher {
  * @synced: offset up to which the log is on disk, as last sent to the leader
  * @cleaned: offset up to which the log is compacted, as last sent to the leader
  * @history: checksum of the history, as last sent to the leader
+ * @last_epoch: epoch of the last record, as last sent to the leader
  * @epoch: leader epoch last sent to the leader
  * @partition_epoch: partition epoch last sent to the leader
  * @since: correlation id of the Fetch since which @offset has never decreased and @epoch has not changed; responses to
@@ -111,6 +112,7 @@ struct kbr_link_part {
 	s64 synced;
 	s64 cleaned;
 	s64 history;
+	s32 last_epoch;
 	s32 epoch;
 	s32 partition_epoch;
 	s32 since;

@@ -410,8 +410,10 @@ int kbr_log_trim_epochs_locked(struct kbr_log *log)
 void kbr_log_note_prior_epoch(struct kbr_log *log, s32 epoch)
 {
 	mutex_lock(&log->lock);
-	if (log->start && log->start == log->end && kbr_log_last_epoch(log) < 0)
+	if (log->start && log->start == log->end && kbr_log_last_epoch(log) != epoch) {
+		kbr_log_set_epochs_locked(log, NULL);
 		kbr_log_note_epoch_locked(log, epoch, log->start - 1);
+	}
 	mutex_unlock(&log->lock);
 }
 

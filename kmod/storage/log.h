@@ -565,7 +565,7 @@ void kbr_log_stop_leading(struct kbr_log *log);
 int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len);
 /** kbr_log_adopt_producers() - load the snapshot @buf, unless @log has records or producers */
 int kbr_log_adopt_producers(struct kbr_log *log, const void *buf, size_t len);
-/** kbr_log_note_prior_epoch() - tell an empty log without epochs that of the record before it */
+/** kbr_log_note_prior_epoch() - tell an empty log the epoch of the record before it, or -1 */
 void kbr_log_note_prior_epoch(struct kbr_log *log, s32 epoch);
 /** kbr_log_last_epoch() - the last leader epoch that the log knows, -1 none */
 s32 kbr_log_last_epoch(struct kbr_log *log);

@@ -1112,6 +1112,7 @@ static void kbr_lnk_test_tier_epoch(struct kunit *test)
 	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
 	struct kbr_lnk_answer answer = kbr_lnk_plain;
 	struct kbr_replica_position pos;
+	u32 cuts;
 
 	answer.error = kbr_error_to_kafka(-ERANGE);
 	answer.hw = 100;
@@ -1135,6 +1136,16 @@ static void kbr_lnk_test_tier_epoch(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, lt->part->log.history.sum, kbr_crc32c(0, "second", 6));
 	KUNIT_ASSERT_EQ(test, kbr_replica_get_position(lt->part, &pos), 0);
 	KUNIT_EXPECT_EQ(test, pos.last_epoch, 2);
+
+	/* A leader that cannot compare the log is told that it has no epoch, and nothing is cut. */
+	kbr_lnk_elect(lt, 2);
+	answer.diverging.end = 40;
+	answer.history = NULL;
+	cuts = lt->part->log.cuts;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 40);
+	KUNIT_EXPECT_EQ(test, lt->part->log.cuts, cuts);
+	KUNIT_EXPECT_EQ(test, kbr_log_last_epoch(&lt->part->log), -1);
+	KUNIT_EXPECT_TRUE(test, kbr_link_put_fetch(lt->link, false));
 	kbr_lnk_end(lt);
 }
 
