@@ -542,6 +542,26 @@ static void test_history(void)
 	kb_tier_index_free(&m.index);
 }
 
+/* Only newer objects without a branch continue a history, as after a downgrade. */
+static void test_downgrade(int64_t uploaded_ms, bool continued)
+{
+	struct kb_tier_index index = { .history_end = 30 };
+	struct kb_tier_piece hole;
+
+	list_object(&index, &(struct kb_tier_object) {
+		.writer = { 2, 0 }, .branch.id = branch_id(2), .end = 10, .uploaded_ms = 500,
+	});
+	list_object(&index, &(struct kb_tier_object) {
+		.writer = { 1, 0 }, .first = 5, .last_batch = 5, .end = 30,
+		.uploaded_ms = uploaded_ms,
+	});
+	kb_tier_index_build(&index);
+	kb_tier_history_set(&index.history, 0, branch_id(2));
+	kb_tier_index_follow(&index);
+	CHECK(kb_tier_index_hole(&index, 0, 30, &hole) == !continued);
+	kb_tier_index_free(&index);
+}
+
 static void test_long_history(void)
 {
 	struct kb_tier_history history = { 0 };
@@ -569,6 +589,8 @@ int main(int argc, char **argv)
 	test_configs();
 	test_long_filler();
 	test_long_history();
+	test_downgrade(900, true);
+	test_downgrade(100, false);
 	for (seed = 1; seed <= seeds; seed++) {
 		struct model m = { 0 };
 

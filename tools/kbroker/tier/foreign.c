@@ -115,22 +115,44 @@ static int open_log(struct comparing *c)
 	return err ? kb_store_fail(err, "cannot use its device: %s", strerror(-err)) : 0;
 }
 
-static void compare(struct comparing *c, bool *found)
+/* The end of the last piece of the newest writer, which older objects can continue */
+static int64_t newest_end(const struct kb_tier_index *index)
+{
+	struct kb_tier_writer newest = { 0 };
+	int64_t end = 0;
+
+	for (size_t i = 0; i < index->piece_count; i++) {
+		struct kb_tier_writer writer = index->objects[index->pieces[i].object].writer;
+
+		if (kb_tier_writer_compare(writer, newest) < 0)
+			continue;
+		newest = writer;
+		end = index->pieces[i].end;
+	}
+	return end;
+}
+
+static void compare(struct comparing *c, struct kb_tier_foreign *result)
 {
 	int64_t end = kb_tier_index_end(&c->index), first = end;
 	int err = end ? open_log(c) ?: find_fork(c, end, &first) : 0;
 
+	if (!err && first == end && newest_end(&c->index) < end) {
+		end = newest_end(&c->index);
+		err = find_fork(c, end, &first);
+	}
 	if (err)
 		kb_warn("cannot compare %s partition %" PRId32 " with the store: %s",
 			c->topic->name, c->folder.partition, kb_store_error());
 	else if (first < end)
 		kb_warn("only the store has offsets %" PRId64 " to %" PRId64 " of %s partition %"
 			PRId32, first, end - 1, c->topic->name, c->folder.partition);
-	*found |= err || first < end;
+	result->unknown |= err != 0;
+	result->found |= !err && first < end;
 }
 
 static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic, int32_t partition,
-			   bool *found)
+			   struct kb_tier_foreign *result)
 {
 	struct comparing c = {
 		.topic = topic,
@@ -144,7 +166,7 @@ static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic,
 	ret = ret ? kb_tiers_refuse(ret) :
 	      kb_tier_replica_load(&tiers->nl, topic->name, partition, &c.replica);
 	if (ret == KB_OK)
-		compare(&c, found);
+		compare(&c, result);
 	if (c.device >= 0)
 		close(c.device);
 	free(c.buffer.data);
@@ -153,7 +175,7 @@ static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic,
 	return ret;
 }
 
-int kb_tiers_find_foreign(struct kb_tiers *tiers, bool *found)
+int kb_tiers_find_foreign(struct kb_tiers *tiers, struct kb_tier_foreign *result)
 {
 	struct kb_topics_view topics = { 0 };
 	int ret = kb_topics_view_load(&tiers->nl, &topics);
@@ -167,7 +189,7 @@ int kb_tiers_find_foreign(struct kb_tiers *tiers, bool *found)
 		kb_config_list_free(&topic->configs);
 		ret = kb_topic_load_configs(&tiers->nl, topic);
 		for (int32_t p = 0; p < topic->partitions && ret == KB_OK; p++)
-			ret = check_partition(tiers, topic, p, found);
+			ret = check_partition(tiers, topic, p, result);
 	}
 	kb_topics_view_free(&topics);
 	return ret;

@@ -6,11 +6,16 @@
 #include "tier/overview.h"
 
 /**
- * kb_tiers_find_foreign() - warn of each partition whose newest records only the store has
- * @found: set if there is one, or if one cannot be compared
- *
- * Return: KB_OK or KB_REFUSED (reported).
+ * struct kb_tier_foreign - the result; zero it to start
+ * @found: only the store has the newest records of a partition
+ * @unknown: a partition cannot be compared
  */
-int kb_tiers_find_foreign(struct kb_tiers *tiers, bool *found);
+struct kb_tier_foreign {
+	bool found;
+	bool unknown;
+};
+
+/** kb_tiers_find_foreign() - warn of each such partition; KB_OK or KB_REFUSED (reported) */
+int kb_tiers_find_foreign(struct kb_tiers *tiers, struct kb_tier_foreign *result);
 
 #endif /* KBROKER_TOOL_TIER_FOREIGN_H */

@@ -240,6 +240,38 @@ void kb_tier_index_build(struct kb_tier_index *index)
 	find_pieces(index);
 }
 
+/*
+ * A broker that was downgraded to 0.6.0 for a while has uploaded objects without a branch, and has
+ * not changed its history. Those objects are newer than the history's last branch, and continue it.
+ */
+void kb_tier_index_follow(struct kb_tier_index *index)
+{
+	const struct kb_tier_object *objects = index->objects;
+	struct kb_tier_history *history = &index->history;
+	struct kb_tier_branch last = { 0 };
+	const struct kb_tier_marker *marker = kb_tier_index_marker(index);
+	int64_t end, uploaded_ms = 0;
+	bool is_trimmed;
+	size_t i;
+
+	if (history->count)
+		last = history->branches[history->count - 1];
+	end = last.first;
+	/* Unless retention has removed the branch, its absence is a loss that nothing may fill. */
+	is_trimmed = marker && marker->kept > last.first;
+	for (i = 0; i < index->count; i++) {
+		if (kb_tier_branch_of(&objects[i]) != last.id)
+			continue;
+		end = MAX(end, objects[i].end);
+		uploaded_ms = MAX(uploaded_ms, objects[i].uploaded_ms);
+	}
+	for (i = 0; i < index->count; i++)
+		if (!objects[i].branch.id && objects[i].end > end && end < index->history_end &&
+		    objects[i].uploaded_ms > uploaded_ms && (uploaded_ms || is_trimmed))
+			kb_tier_history_set(history, end, 0);
+	kb_tier_index_build(index);
+}
+
 /* Does @object just continue the branch at the folder's end, so that no other piece changes? */
 static bool continues(const struct kb_tier_index *index, const struct kb_tier_object *object)
 {

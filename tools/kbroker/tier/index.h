@@ -178,6 +178,8 @@ int kb_tier_index_load(const struct kb_tier_folder *folder, struct kb_tier_index
 int kb_tier_index_take(void *index, const char *key, uint64_t size, struct kb_listed about);
 /** kb_tier_index_build() - sort the objects and markers, and compute the pieces and the totals */
 void kb_tier_index_build(struct kb_tier_index *index);
+/** kb_tier_index_follow() - build an index again, after it has got the history of a broker */
+void kb_tier_index_follow(struct kb_tier_index *index);
 /** kb_tier_index_add() - add an object to an index that is built */
 void kb_tier_index_add(struct kb_tier_index *index, const struct kb_tier_object *object);
 /** kb_tier_index_mark() - add a marker that supersedes the others */

@@ -26,7 +26,7 @@ static int list(struct kb_turn *turn)
 		pthread_mutex_lock(&s->lock);
 		index.history_end = MAX(turn->log.local_start, s->end);
 		if (index.history.count)
-			kb_tier_index_build(&index);
+			kb_tier_index_follow(&index);
 		old = s->index;
 		s->index = index;
 		s->listed = true;

@@ -62,11 +62,15 @@ static int check_rights(struct kb_nl *nl)
 /* The new records of a log that was rolled back would supersede the later ones in the store. */
 static int check_records(struct kb_tiers *tiers)
 {
-	bool foreign = false;
+	struct kb_tier_foreign foreign = { 0 };
 	int ret = kb_tiers_find_foreign(tiers, &foreign);
 
-	if (ret != KB_OK || !foreign || kb_opt_has("discard"))
+	if (ret != KB_OK || kb_opt_has("discard") || (!foreign.found && !foreign.unknown))
 		return ret;
+	if (!foreign.found)
+		return kb_fail(EAGAIN, "try again when those partitions can be read",
+			       "%s may have records that this broker lacks",
+			       tiers->store->location);
 	return kb_fail(EEXIST,
 		       "to keep them, delete those topics and run 'kbroker tier attach'; or add --discard",
 		       "this broker's new records would replace those in %s", tiers->store->location);

@@ -57,6 +57,7 @@ static size_t run_end(const struct kb_tier_index *index, size_t from, int64_t at
 
 	for (i = from; i < index->piece_count; at = index->pieces[i++].end)
 		if (index->pieces[i].first > at || index->pieces[i].end > limit ||
+		    object_at(index, i)->branch.id != object_at(index, from)->branch.id ||
 		    kb_tier_writer_compare(object_at(index, i)->writer,
 					   object_at(index, from)->writer))
 			break;

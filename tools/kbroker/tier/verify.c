@@ -95,7 +95,7 @@ static int load(struct verifying *v, struct kb_tier_index *index, struct range *
 		     kb_tier_index_end(index);
 	index->history = after.history;
 	index->history_end = range->end;
-	kb_tier_index_build(index);
+	kb_tier_index_follow(index);
 	range->start = after.start >= 0 ? after.start : marker ? marker->start :
 		       index->piece_count ? index->pieces[0].first : range->end;
 	range->kept = marker && marker->kept < range->start ? marker->kept : range->start;

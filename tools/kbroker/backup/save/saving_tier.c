@@ -100,30 +100,79 @@ static int64_t seam_by_replica(const struct referrer *r, const struct kb_remote 
 	return seam;
 }
 
-/* A restore takes the objects that count in the folder, and those must be this log's own. */
-static bool is_own(struct referrer *r, int64_t seam)
+/* A restore takes the objects that count in the folder, so the seam lies below any foreign one. */
+static int64_t own_by_replica(struct referrer *r, int64_t seam)
 {
 	struct kb_tier_replica replica;
-	bool own;
+	int ret;
 
 	pthread_mutex_lock(&r->all->mutex);
-	own = kb_tier_replica_load(r->all->nl, r->saved->topic.name, r->folder.partition,
-				   &replica) == KB_OK;
+	ret = kb_tier_replica_load(r->all->nl, r->saved->topic.name, r->folder.partition, &replica);
 	pthread_mutex_unlock(&r->all->mutex);
-	seam = MIN(seam, replica.local_start);
 	for (size_t i = kb_tier_index_seek(&r->index, r->part->start);
-	     own && i < r->index.piece_count && r->index.pieces[i].first < seam; i++) {
+	     i < r->index.piece_count && r->index.pieces[i].first < MIN(seam, replica.local_start);
+	     i++) {
 		const struct kb_tier_piece *piece = &r->index.pieces[i];
 
-		own = kb_tier_replica_reads(&replica, &r->index.objects[piece->object],
-					    MAX(piece->first, r->part->start),
-					    MIN(piece->end, seam));
+		if (!kb_tier_replica_reads(&replica, &r->index.objects[piece->object],
+					   MAX(piece->first, r->part->start),
+					   MIN(piece->end, replica.local_start)))
+			seam = piece->first;
 	}
 	kb_tier_history_free(&replica.history);
-	return own;
+	return ret ? r->part->start : seam;
 }
 
-/* Without a replica, or if the tier has another history, the tier is compared with the log. */
+/* Marks the objects that share offsets with another one. The result is to be freed. */
+static bool *find_overlaps(const struct kb_tier_index *index)
+{
+	bool *overlaps = kb_alloc(index->count + 1);
+
+	for (size_t i = 1, longest = 0; i < index->count; i++) {
+		if (index->objects[i].first < index->objects[longest].end)
+			overlaps[i] = overlaps[longest] = true;
+		if (index->objects[i].end > index->objects[longest].end)
+			longest = i;
+	}
+	return overlaps;
+}
+
+static bool log_has(struct referrer *r, int fd, size_t piece)
+{
+	const struct kb_tier_object *object = &r->index.objects[r->index.pieces[piece].object];
+
+	return object->last_batch < MIN(object->end, r->part->end) &&
+	       kb_tier_device_has(fd, &r->folder, object, &r->buffer) > 0;
+}
+
+/*
+ * The same without a history. A branch that competes with another one must end with a batch of the
+ * log. If a successor has cut its last object short, the object before it may do so.
+ */
+static int64_t own_by_log(struct referrer *r, int fd, int64_t seam)
+{
+	const struct kb_tier_index *index = &r->index;
+	const struct kb_tier_piece *pieces = index->pieces;
+	size_t from = kb_tier_index_seek(index, r->part->start), last;
+	bool *overlaps = find_overlaps(index);
+
+	for (; from < index->piece_count && pieces[from].end < seam; from = last + 1) {
+		uint64_t id = kb_tier_branch_of(&index->objects[pieces[from].object]);
+		bool competes = overlaps[pieces[from].object], is_short;
+
+		for (last = from; last + 1 < index->piece_count && pieces[last].end < seam &&
+		     kb_tier_branch_of(&index->objects[pieces[last + 1].object]) == id;)
+			competes |= overlaps[pieces[++last].object];
+		is_short = pieces[last].end < index->objects[pieces[last].object].end;
+		if (competes && pieces[last].end < seam && !log_has(r, fd, last) &&
+		    !(is_short && last > from && log_has(r, fd, last - 1)))
+			seam = pieces[from].first;
+	}
+	free(overlaps);
+	return seam;
+}
+
+/* A node without a replica does not know the local start, so it compares the tier with the log. */
 static int64_t seam_by_log(struct referrer *r)
 {
 	const struct kb_tier_object *refuted = NULL;
@@ -139,12 +188,14 @@ static int64_t seam_by_log(struct referrer *r)
 		    object->last_batch == object->end ||
 		    (refuted && !kb_tier_writer_compare(refuted->writer, object->writer)))
 			continue;
-		if (kb_tier_device_has(fd, &r->folder, object, &r->buffer) > 0)
+		if (log_has(r, fd, i))
 			seam = piece->end;
 		refuted = object;
 	}
-	if (fd >= 0)
+	if (fd >= 0) {
+		seam = own_by_log(r, fd, seam);
 		close(fd);
+	}
 	return seam;
 }
 
@@ -210,10 +261,9 @@ static int refer(const struct kb_tree *tree, void *arg)
 		return 0;
 	r.folder = kb_tier_folder_at(tree->store, r.part->tier.id, tree->index);
 	ret = kb_tier_index_load(&r.folder, &r.index) ?: is_readable(&r);
-	if (ret > 0 && remote->tiered && is_own(&r, remote->local_start))
-		refer_up_to(&r, seam_by_replica(&r, remote));
-	else if (ret > 0)
-		refer_up_to(&r, seam_by_log(&r));
+	if (ret > 0)
+		refer_up_to(&r, remote->tiered ? own_by_replica(&r, seam_by_replica(&r, remote)) :
+						 seam_by_log(&r));
 	kb_tier_index_free(&r.index);
 	free(r.buffer.data);
 	return MIN(ret, 0);
