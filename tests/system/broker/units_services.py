@@ -65,4 +65,16 @@ def backup(machine):
 
 
 need_own_machine()
-run(start_broker, worker, backup, mirror, tier)
+def upgraded_tier(machine):
+    pid = "$(systemctl show -P MainPID kbroker-tier)"
+    upgrade = f"PATH={HOME}/bin:$PATH kbroker upgrade"
+    # This kernel has no installed modules, and cannot load one twice.
+    machine.step("an upgrade leaves a kbroker-tier.service that is up to date",
+                 f"mkdir -p {HOME}/bin",
+                 f"echo 'cat /sys/module/kbroker/srcversion' >{HOME}/bin/modinfo",
+                 f"chmod +x {HOME}/bin/modinfo", f"before={pid}", upgrade, f"[ $before = {pid} ]")
+    machine.step("and restarts one whose program was replaced", "cd /usr/sbin", "cp kbroker new",
+                 "mv new kbroker", upgrade, f"readlink /proc/{pid}/exe | grep 'kbroker$'")
+
+
+run(start_broker, worker, backup, mirror, tier, upgraded_tier)

@@ -77,6 +77,14 @@ enum kb_unit_state kb_unit_state(const char *unit)
 	return KB_UNIT_UNUSED;
 }
 
+int kb_unit_pid(const char *unit)
+{
+	char shown[SHOWN_SIZE];
+
+	show(unit, "MainPID", shown);
+	return strchr(shown, '=') ? atoi(strchr(shown, '=') + 1) : 0;
+}
+
 bool kb_unit_is_retry(const char *unit)
 {
 	char shown[SHOWN_SIZE];

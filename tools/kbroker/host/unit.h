@@ -7,6 +7,7 @@
 
 #define KB_BROKER_UNIT	"kbroker.service"
 #define KB_DAEMON_UNIT	"kbrokerd.service"
+#define KB_TIER_UNIT	"kbroker-tier.service"
 
 #define KB_HINT_START	"'kbroker broker start --dir DIR' starts a broker and mounts its devices"
 
@@ -36,6 +37,8 @@ bool kb_command_is_plain(void);
 const char *kb_start_hint(const char *by_hand);
 
 enum kb_unit_state kb_unit_state(const char *unit);
+/** kb_unit_pid() - the unit's main process, or 0 */
+int kb_unit_pid(const char *unit);
 /** kb_unit_is_retry() - whether systemd has repeated the unit's start by itself */
 bool kb_unit_is_retry(const char *unit);
 /** kb_unit_restarts() - whether systemd is stopping the unit in order to start it again */

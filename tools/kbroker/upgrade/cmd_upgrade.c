@@ -25,6 +25,7 @@
 #include "clients/tokend.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
+#include "host/unit.h"
 #include "kernel/objects.h"
 #include "mirror/program.h"
 
@@ -306,6 +307,14 @@ static int restart_tokend(void)
 	return pid && is_outdated(pid) ? kb_tokend_restart(pid) : KB_OK;
 }
 
+/* The service executes itself again when its broker stops, but that is still the old program. */
+static int restart_tier(void)
+{
+	int pid = kb_unit_pid(KB_TIER_UNIT);
+
+	return pid && is_outdated(pid) ? kb_unit_restart(KB_TIER_UNIT) : KB_OK;
+}
+
 /* ---- the command ---- */
 
 /* stop the broker, swap the module, start the broker; @pause_ms: how long it was away */
@@ -420,7 +429,8 @@ static int cmd_upgrade(int argc, char **argv)
 			ret = report(&restart, pause_ms);
 	}
 	if (ret == KB_OK)
-		ret = restart_daemon(daemon) ?: restart_tlsd() ?: restart_tokend();
+		ret = restart_daemon(daemon) ?: restart_tlsd() ?: restart_tokend() ?:
+		      restart_tier();
 	kb_restart_free(&restart);
 	free(daemon);
 	return ret;
