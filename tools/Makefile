@@ -251,7 +251,7 @@ $(BUILD)/gen/have_curl.h: FORCE
 	@mkdir -p $(dir $@)
 	@$(call define_if,KB_HAVE_CURL,--atleast-version=7.88 libcurl)
 
-$(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o): $(BUILD)/gen/have_curl.h
+$(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o s3_issue_http.o): $(BUILD)/gen/have_curl.h
 
 # The script as a C string, so that the command can print it
 $(BUILD)/gen/completion_script.h: $(TOP)/tools/completion/kbroker.bash

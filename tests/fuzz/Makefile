@@ -19,7 +19,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
-COMMAND	:= json s3xml s3ini manifest ledger tier tierobject
+COMMAND	:= json s3xml s3ini s3key manifest ledger tier tierobject
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token
 
 INSTRUMENT := -O1 -g -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
@@ -48,6 +48,7 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 	cli/error cli/json cli/output cli/properties kernel/device records/format \
 	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml \
 	$(addprefix backup/format/,finished manifest manifest_read manifest_write pauses settings values) \
+	backup/store/s3_key \
 	backup/store/digest backup/ledger/text backup/ledger/extent transfer/catalog \
 	backup/store/store tier/object tier/table \
 	tier/history tier/index tier/keys) netlink/attrs)

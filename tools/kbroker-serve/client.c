@@ -14,6 +14,7 @@
 #include "client.h"
 #include "directory.h"
 #include "kbroker.h"
+#include "keys.h"
 #include "listeners.h"
 #include "process.h"
 #include "serve/program.h"
@@ -122,12 +123,24 @@ static int take_frame(int fd, bool *wants_input)
 		return LOST;
 	if (frame.kind == KS_MORE)
 		*wants_input = true;
+	else if (frame.kind == KS_KEY_REFUSED)
+		ks_keys_refused();
 	else if (frame.kind == KS_EXIT)
 		status = (uint8_t)frame.body[0];
 	else if (frame.kind == KS_OUTPUT || frame.kind == KS_ERRORS)
 		status = pass_output(&frame);
 	free(frame.body);
 	return status;
+}
+
+static void pass_keys(int fd)
+{
+	struct ks_frame frame;
+
+	if (!ks_keys_receive(&frame))
+		return;
+	ks_send(fd, frame.kind, frame.body, frame.len);
+	free(frame.body);
 }
 
 static int conclude(int status, int failed)
@@ -149,12 +162,15 @@ static int converse(int fd, const struct ks_frame *request, int timeout_ms, int 
 		struct pollfd fds[] = {
 			{ fd, POLLIN }, { wants_input ? STDIN_FILENO : -1, POLLIN },
 			{ signal_pipe[0], POLLIN }, { follows_output ? STDOUT_FILENO : -1 },
+			{ ks_keys_fd(), POLLIN },
 		};
 
 		if (!poll(fds, ARRAY_SIZE(fds), timeout_ms))
 			status = SILENT;
 		if (fds[2].revents)
 			pass_signal(fd);
+		if (fds[4].revents)
+			pass_keys(fd);
 		if (fds[0].revents)
 			status = take_frame(fd, &wants_input);
 		if (wants_input)
@@ -260,6 +276,10 @@ int ks_client_run(struct ks_command *command)
 	for (char **word = command->argv; *word; word++)
 		ks_word(&request, "%s", *word);
 	send_variables(fd, &command->variables);
+	if (command->authorities.body)
+		ks_send(fd, KS_FILE, command->authorities.body, command->authorities.len);
+	if (command->settings.body)
+		ks_send(fd, KS_FILE, command->settings.body, command->settings.len);
 	use_terminal(fd, command);
 	follows_output = command->follows_output;
 	return converse(fd, &request, -1, command->failed);

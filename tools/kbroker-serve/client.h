@@ -9,6 +9,8 @@
  * struct ks_command - a command and its use of the standard descriptors
  * @argv: its words
  * @variables: its variables, as words NAME=VALUE, beside those of --env and the usual ones
+ * @settings: a KS_FILE with its settings of S3, which keys.h keeps current; or no body
+ * @authorities: a KS_FILE with the CAs that they name, or no body
  * @reads_input: it reads standard input
  * @reads_keys: it does so if that is a terminal
  * @follows_output: it ends when its output has no reader, even if it has nothing to print
@@ -17,6 +19,8 @@
 struct ks_command {
 	char **argv;
 	struct ks_frame variables;
+	struct ks_frame settings;
+	struct ks_frame authorities;
 	bool reads_input;
 	bool reads_keys;
 	bool follows_output;

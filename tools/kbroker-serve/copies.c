@@ -21,7 +21,7 @@ static struct copy {
 } *copies;
 static size_t count;
 
-void ks_copies_queue(const char *inside, const char *data, size_t size)
+struct ks_frame ks_copies_frame(const char *inside, const char *data, size_t size)
 {
 	struct ks_frame frame = { KS_FILE };
 
@@ -29,6 +29,13 @@ void ks_copies_queue(const char *inside, const char *data, size_t size)
 	frame.body = kb_realloc(frame.body, frame.len + size);
 	memcpy(frame.body + frame.len, data, size);
 	frame.len += size;
+	return frame;
+}
+
+void ks_copies_queue(const char *inside, const char *data, size_t size)
+{
+	struct ks_frame frame = ks_copies_frame(inside, data, size);
+
 	ks_control_queue(&frame);
 }
 

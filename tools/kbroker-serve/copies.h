@@ -6,10 +6,14 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "protocol/protocol.h"
+
 /** ks_copies_add() - queue a copy of a file, for root alone if @secret; *@inside gets its path */
 int ks_copies_add(const char *path, bool secret, const char **inside);
 /** ks_copies_add_at() - queue a copy of a file under the path @inside */
 int ks_copies_add_at(const char *path, const char *inside);
+/** ks_copies_frame() - make the KS_FILE that puts @data at the path @inside */
+struct ks_frame ks_copies_frame(const char *inside, const char *data, size_t size);
 /** ks_copies_queue() - queue a file that the host does not have */
 void ks_copies_queue(const char *inside, const char *data, size_t size);
 

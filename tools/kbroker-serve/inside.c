@@ -4,14 +4,20 @@
  * here, and the names of values in the command's table tell which words are paths.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
+#include "cli/first_error.h"
 #include "client.h"
 #include "common/file.h"
+#include "copies.h"
+#include "host/serve_socket.h"
 #include "kbroker.h"
 #include "kernel/configs.h"
+#include "keys.h"
 #include "paths.h"
 
 /**
@@ -19,13 +25,15 @@
  * @typed: the user's words, from the object on
  * @words: the same, with the paths of the guest
  * @command: the command
- * @uses_s3: one of the paths is in S3
+ * @bucket: the last of the paths that is in S3, or NULL
+ * @s3_config: the host's file of --s3-config, if the guest cannot read it
  */
 struct line {
 	char **typed;
 	char **words;
 	struct ks_command command;
-	bool uses_s3;
+	const char *bucket;
+	const char *s3_config;
 };
 
 /* @names has words that are separated by commas. "cluster" stands for all commands of it. */
@@ -76,7 +84,8 @@ static int take_value(struct line *line, const char *kind, const char *value)
 		return KB_OK;
 	if (!inside)
 		return KB_REFUSED;
-	line->uses_s3 |= ks_path_is_s3(inside);
+	if (ks_path_is_s3(inside))
+		line->bucket = inside;
 	line->command.reads_input |= !strcmp(inside, "/dev/stdin");
 	replace(line, value, inside);
 	return KB_OK;
@@ -90,6 +99,11 @@ static int take_options(struct line *line)
 		/* These directories are never the host's. */
 		if (!opt->arg || !strcmp(opt->name, "daemon-dir") || !strcmp(opt->name, "mount"))
 			continue;
+		value = strcmp(opt->name, "s3-config") ? NULL : kb_opt_get(opt->name);
+		if (value && !access(ks_expand_home(value), F_OK) && !ks_path_is_reached(value)) {
+			line->s3_config = ks_expand_home(value);
+			continue;
+		}
 		for (size_t i = 0; (value = kb_opt_nth(opt->name, i)); i++)
 			if (take_value(line, opt->arg, value))
 				return KB_REFUSED;
@@ -139,7 +153,9 @@ static int add_variables(struct line *line)
 	for (char **each = environ; *each; each++) {
 		const char *value = *each + strcspn(*each, "=");
 		char *name = kb_asprintf("%.*s", (int)(value - *each), *each);
-		bool for_s3 = line->uses_s3 && begins(name, "AWS_");
+		bool for_s3 = line->bucket && !line->command.settings.body &&
+			      begins(name, "AWS_") && !begins(name, "AWS_CONTAINER_") &&
+			      !begins(name, "AWS_WEB_IDENTITY_");
 
 		value += !!*value;
 		if (for_s3 && strstr(" AWS_CA_BUNDLE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE ",
@@ -154,29 +170,101 @@ static int add_variables(struct line *line)
 	return KB_OK;
 }
 
-/* The broker's own remote storage has the key of the start. */
-static int add_tier_key(struct line *line)
+static void add_option(struct line *line, const char *option)
 {
 	struct ks_frame all = { 0 };
 	bool is_added = false;
-	int found;
 
-	if (!is_one_of("tier") || !kb_opt_known("key-file") || kb_opt_has("key-file"))
-		return KB_OK;
-	found = ks_client_finds(KS_TIER_KEY);
-	if (found <= 0)
-		return found ? KB_REFUSED : KB_OK;
 	for (char **word = line->words; *word; word++) {
 		if (!is_added && !strcmp(*word, "--")) {
-			ks_word(&all, "--key-file=" KS_TIER_KEY);
+			ks_word(&all, "%s", option);
 			is_added = true;
 		}
 		ks_word(&all, "%s", *word);
 	}
 	if (!is_added)
-		ks_word(&all, "--key-file=" KS_TIER_KEY);
+		ks_word(&all, "%s", option);
 	line->words = ks_words(&all);
+}
+
+/* The broker's own remote storage has the key of the start. */
+static int add_tier_key(struct line *line)
+{
+	int found;
+
+	if (!is_one_of("tier") || !kb_opt_known("key-file") || kb_opt_has("key-file"))
+		return KB_OK;
+	found = ks_client_finds(KS_TIER_KEY);
+	if (found > 0)
+		add_option(line, "--key-file=" KS_TIER_KEY);
+	return found < 0 ? KB_REFUSED : KB_OK;
+}
+
+/* A key in a variable or in a file that the guest can read is left to the command inside. */
+static bool needs_host(const struct line *line, const char *url, const char *file)
+{
+	struct kb_s3_config conf;
+	bool needed;
+
+	if (line->s3_config)
+		return true;
+	/* --env gives the command its own settings. */
+	for (char **word = kb.argv; *word; word++)
+		if (strstr(*word, "AWS_"))
+			return false;
+	if (file ? !ks_path_is_shared(file) :
+	    !line->bucket || (is_one_of("tier") && ks_client_finds(KS_S3_CONFIG)))
+		return false;
+	kb_s3_is_shared = ks_path_is_shared;
+	kb_errors_mute(true);
+	needed = !kb_s3_config_probe(url, file, &conf) && !conf.has_shared &&
+		 strcmp(conf.source.place, KB_S3_ENVIRONMENT);
+	kb_errors_mute(false);
+	needed |= conf.source.kind != KB_S3_KEY;
+	kb_s3_config_release(&conf);
+	return needed;
+}
+
+static int add_authorities(struct line *line, const char *path, const char *inside)
+{
+	size_t size;
+	char *data = kt_file_read(path, KS_BODY_MAX / 2, &size);
+
+	if (!data)
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	line->command.authorities = ks_copies_frame(inside, data, size);
+	free(data);
 	return KB_OK;
+}
+
+static int add_keys(struct line *line)
+{
+	const char *given = kb_opt_known("s3-config") ? kb_opt_get("s3-config") : NULL;
+	const char *file = given ? ks_expand_home(given) : NULL;
+	/* For a name with a dot, the settings suit every bucket. */
+	const char *url = line->bucket ?: "s3://any.bucket";
+	struct kb_s3_config conf;
+	uint64_t id;
+	char *inside, *authorities = NULL;
+	int ret;
+
+	if (!kb_opt_known("s3-config") || !needs_host(line, url, file))
+		return KB_OK;
+	if (getrandom(&id, sizeof(id), 0) != sizeof(id))
+		return kb_fail(errno, NULL, "cannot get random bytes: %s", strerror(errno));
+	inside = kb_asprintf(KS_COPIES "/s3-%" PRIx64 ".conf", id);
+	ret = ks_keys_read(url, file, ks_path_is_shared, &conf);
+	if (ret == KB_OK && conf.ca_bundle) {
+		authorities = kb_asprintf("%s" KS_AUTHORITIES, inside);
+		ret = add_authorities(line, conf.ca_bundle, authorities);
+	}
+	ret = ret ?: ks_keys_start(&conf, inside, authorities, &line->command.settings);
+	kb_s3_config_release(&conf);
+	if (given)
+		replace(line, given, inside);
+	else
+		add_option(line, kb_asprintf("--s3-config=%s", inside));
+	return ret;
 }
 
 /* The options of all commands may have come before the object. */
@@ -207,8 +295,8 @@ int kb_serve_inside(char **typed, int argc, char **argv)
 	while (*typed)
 		ks_word(&copy, "%s", *typed++);
 	line.words = ks_words(&copy);
-	if (take_options(&line) || take_arguments(&line, argc, argv) || add_variables(&line) ||
-	    add_tier_key(&line))
+	if (take_options(&line) || take_arguments(&line, argc, argv) || add_keys(&line) ||
+	    add_variables(&line) || add_tier_key(&line))
 		return KB_REFUSED;
 	line.command.argv = whole_line(line.words);
 	line.command.reads_input |= is_one_of("transaction run") ||

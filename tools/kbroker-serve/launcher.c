@@ -20,6 +20,7 @@
 #include "disk.h"
 #include "gate.h"
 #include "kbroker.h"
+#include "keys.h"
 #include "listeners.h"
 #include "machine.h"
 #include "page.h"
@@ -385,6 +386,8 @@ static void take_frame(struct launcher *l)
 		open_early(l, frame.body[0]);
 	else if (frame.kind == KS_TIME)
 		l->wants_time = true;
+	else if (frame.kind == KS_KEY_REFUSED)
+		ks_keys_refused();
 	else if (frame.kind == KS_EXIT)
 		exited(l, frame.body[0]);
 	free(frame.body);
@@ -402,11 +405,15 @@ static void supervise(struct launcher *l, int signals)
 			{ l->machine.control, ks_control_is_empty() ? POLLIN : POLLIN | POLLOUT },
 			{ signals, POLLIN },
 			{ l->machine.gate, POLLIN },
+			{ ks_control_is_empty() ? ks_keys_fd() : -1, POLLIN },
 		};
+		struct ks_frame keys;
 
 		poll(fds, ARRAY_SIZE(fds), WATCH_MS);
 		if (fds[3].revents & POLLIN)
 			ks_gate_admit(fds[3].fd);
+		if (fds[4].revents && ks_keys_receive(&keys))
+			ks_control_queue(&keys);
 		if (fds[0].revents)
 			read_console(l);
 		if (fds[1].revents & POLLOUT)

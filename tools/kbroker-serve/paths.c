@@ -10,9 +10,11 @@
 #include <unistd.h>
 
 #include "client.h"
+#include "cli/first_error.h"
 #include "host/serve_socket.h"
 #include "kbroker.h"
 #include "paths.h"
+#include "shares.h"
 
 #define DISK		"/var/lib/kbroker"
 #define HOST_ROOT	"lowerdir=/mnt/host"
@@ -141,6 +143,21 @@ const char *ks_path_inside(const char *text)
 		return refuse(text, real);
 	/* Links within a shared directory stay, because those of renewed certificates change. */
 	return is_below(full, view.shares) ? full : real;
+}
+
+bool ks_path_is_reached(const char *text)
+{
+	bool reached;
+
+	kb_errors_mute(true);
+	reached = ks_path_inside(text);
+	kb_errors_mute(false);
+	return reached;
+}
+
+bool ks_path_is_shared(const char *path)
+{
+	return !look_inside() || ks_shares_reach(view.shares, true, path);
 }
 
 const char *ks_program_inside(const char *text)

@@ -12,6 +12,10 @@
 bool ks_path_is_s3(const char *text);
 /** ks_path_inside() - the path by which the guest reaches the file @text; or NULL (reported) */
 const char *ks_path_inside(const char *text);
+/** ks_path_is_reached() - whether ks_path_inside() would return a path; this reports nothing */
+bool ks_path_is_reached(const char *text);
+/** ks_path_is_shared() - whether this broker or another one can change what @path leads to */
+bool ks_path_is_shared(const char *path);
 /** ks_program_inside() - the same for a program, which --host-files provides, too */
 const char *ks_program_inside(const char *text);
 

@@ -13,6 +13,7 @@
 #include "listeners.h"
 #include "memory.h"
 #include "remote.h"
+#include "shares.h"
 
 #define MIB		(1LL << 20)
 /* The script becomes one argument of bash. */
@@ -96,6 +97,7 @@ void ks_plan_share(struct ks_plan *plan, const char *path)
 		ks_word(&shares, "%s", *share);
 	}
 	ks_word(&shares, "%s", path);
+	ks_shares_mark(path);
 	ks_control_set("share", "%s", path);
 	plan->shares = ks_words(&shares);
 }

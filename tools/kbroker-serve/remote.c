@@ -19,9 +19,10 @@
 #include "host/serve_socket.h"
 #include "kbroker.h"
 #include "kernel/configs.h"
-#include "names.h"
+#include "keys.h"
 #include "paths.h"
 #include "remote.h"
+#include "shares.h"
 #include "volume.h"
 
 #define OPTION "--remote-storage"
@@ -39,69 +40,27 @@ static const char *path_option(const char *name, const char *variable)
 
 /* ---- a bucket ---- */
 
-/* The guest has a loopback of its own. */
-static int put_endpoint(FILE *to, const struct kb_s3_config *conf)
-{
-	bool is_plain = !strncasecmp(conf->endpoint, "http://", 7);
-	const char *host = strstr(conf->url, "://") + 3, *bucket = strrchr(host, '/');
-	bool by_path = bucket && !strcmp(bucket + 1, conf->bucket);
+static char **shares;
 
-	if (conf->loopback && !is_plain)
-		return kb_fail(EINVAL, "give the server another name in /etc/hosts, or use http://",
-			       "the broker cannot reach %s, because it has its own localhost",
-			       conf->endpoint);
-	fprintf(to, "endpoint_url=%s\naddressing_style=%s\n",
-		conf->loopback ? ks_names_of_host(conf->endpoint) : conf->endpoint,
-		by_path || conf->loopback ? "path" : "virtual");
-	return KB_OK;
+static bool is_shared(const char *path)
+{
+	return ks_shares_reach(shares, false, path);
 }
 
-/* A value loses the quotes around it, and can have only those of the other kind. */
-static void put_text(FILE *to, const char *name, const char *value)
-{
-	const char *quote;
-
-	if (!value)
-		return;
-	quote = !strchr(value, '"') ? "\"" : !strchr(value, '\'') ? "'" : "";
-	fprintf(to, "%s=%s%s%s\n", name, quote, value, quote);
-}
-
-static int put_settings(FILE *to, const struct kb_s3_config *conf)
+static int queue_bucket(struct ks_plan *plan, const char *file)
 {
 	const char *authorities = NULL;
-
-	if (conf->ca_bundle && ks_copies_add(conf->ca_bundle, false, &authorities))
-		return KB_REFUSED;
-	put_text(to, "ca_bundle", authorities);
-	put_text(to, "access_key_id", conf->key_id);
-	put_text(to, "secret_access_key", conf->secret);
-	put_text(to, "session_token", conf->token);
-	fprintf(to, "region=%s\nstall_seconds=%u\n", conf->region, conf->stall_s);
-	if (conf->attempts)
-		fprintf(to, "max_attempts=%u\n", conf->attempts);
-	return put_endpoint(to, conf);
-}
-
-/* The host's files and variables decide, and the guest gets the result as one file. */
-static int queue_bucket(const char *file)
-{
 	struct kb_s3_config conf;
-	char *text;
-	size_t size;
-	FILE *to = open_memstream(&text, &size);
+	struct ks_frame first;
 	int ret;
 
-	if (!to)
-		abort();
-	/* The service and the commands inside each keep their own default. */
-	kb_s3_attempts_default = 0;
-	ret = kb_s3_config_read(place, file, &conf) ?: put_settings(to, &conf);
-	fclose(to);
+	shares = plan->shares;
+	ret = ks_keys_read(place, file, is_shared, &conf);
+	if (ret == KB_OK && conf.ca_bundle)
+		ret = ks_copies_add(conf.ca_bundle, false, &authorities);
+	ret = ret ?: ks_keys_start(&conf, KS_S3_CONFIG, authorities, &first);
 	if (ret == KB_OK)
-		ks_copies_queue(KS_S3_CONFIG, text, size);
-	explicit_bzero(text, size);
-	free(text);
+		ks_control_queue(&first);
 	kb_s3_config_release(&conf);
 	return ret;
 }
@@ -188,7 +147,7 @@ int ks_remote_read(struct ks_plan *plan)
 	if (!ks_path_is_s3(place))
 		return KB_OK;
 	plan->outbound = true;
-	return queue_bucket(path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
+	return queue_bucket(plan, path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
 }
 
 /* A snapshot of the host's file system has another device, or is used in another boot. */

@@ -115,7 +115,7 @@ def paths(broker):
                   "report -", "bench report", "bench produce t --plot=plot", "selftest -d/tmp",
                   "cluster rebalance --file file", "broker restart --config file",
                   "listener add :9093 --tls --certificate file", "consume t --history backup",
-                  "backup s3://bucket --s3-config file"):
+                  "backup s3://bucket --key-file file"):
         ends(f"{words} is refused", call(*words.split()), 1, UNSHARED)
     ends("so is a dangling link", call("report", "mine/dangling"), 1, "cannot follow")
     for program in ("cat", "./file"):

@@ -9,6 +9,7 @@
  *	range KEY OFFSET LEN	the object's size on a line, and then those bytes
  *	list PREFIX
  *	remove KEY
+ *	each KEY		get the object for each line of the input, and print the result
  *	threads COUNT ROUNDS	each thread writes, reads, compares and removes objects
  *
  * A failure is printed with the name of its errno.
@@ -44,8 +45,11 @@ static int print_config(const char *url)
 	struct kb_s3_config c;
 	int ret = kb_s3_config_read(url, kb_opt_get("s3-config"), &c);
 
-	if (ret == KB_OK)
-		printf("%s /%s %s %s %s %s\n", c.url, c.prefix, c.region, c.key_id, c.secret, c.token ? c.token : "-");
+	if (ret == KB_OK && c.source.kind == KB_S3_KEY)
+		printf("%s /%s %s %s %s %s\n", c.url, c.prefix, c.region, c.source.key.id,
+		       c.source.key.secret, c.source.key.token ?: "-");
+	else if (ret == KB_OK)
+		printf("%s: %s\n", c.source.key.origin, c.source.url ?: c.source.command);
 	kb_s3_config_release(&c);
 	return ret;
 }
@@ -129,6 +133,13 @@ static int operate(int argc, char **argv, char *buf)
 		return said(store->ops->remove(store, argv[1]));
 	if (!strcmp(argv[0], "range") && argc == 4)
 		return get_range(argv[1], strtoull(argv[2], NULL, 10), strtoul(argv[3], NULL, 10));
+	if (!strcmp(argv[0], "each")) {
+		setlinebuf(stdout);
+		while (fgets(buf, INPUT_MAX, stdin))
+			puts(store->ops->get(store, argv[1], buf, INPUT_MAX, &len) ?
+			     kb_store_error() : "ok");
+		return KB_OK;
+	}
 	if (argc != 3)
 		return KB_USAGE;
 	if (!strcmp(argv[0], "checked"))

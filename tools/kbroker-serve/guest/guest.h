@@ -102,6 +102,8 @@ const char *configs_value(int node, const char *field, const char *name);
 /* remote.c */
 void remote_apply(void);
 void remote_start(void);
+int remote_open_refusals(const char *config);
+void remote_pass_refusals(int fifo, int host);
 
 /* listeners.c */
 void listeners_add(int node);

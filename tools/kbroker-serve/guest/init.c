@@ -254,7 +254,7 @@ static void boot(void)
 
 int main(void)
 {
-	int sessions, signals, output[OUTPUT_SOURCES];
+	int sessions, signals, refusals, output[OUTPUT_SOURCES];
 	struct ks_frame frame;
 	sigset_t caught;
 
@@ -269,6 +269,7 @@ int main(void)
 	brokers_set_defaults();
 	root_switch();
 	routes_start();
+	refusals = remote_open_refusals(KS_S3_CONFIG);
 	sessions = network_listen(KS_PORT_SESSIONS);
 	sigemptyset(&caught);
 	sigaddset(&caught, SIGCHLD);
@@ -284,10 +285,10 @@ int main(void)
 		struct pollfd fds[] = {
 			{ output[0], POLLIN }, { output[1], POLLIN }, { output[2], POLLIN },
 			{ signals, POLLIN }, { control, POLLIN },
-			{ setting("status") ? sessions : -1, POLLIN },
+			{ setting("status") ? sessions : -1, POLLIN }, { refusals, POLLIN },
 		};
 
-		poll(fds, 6, clock_ask(control));
+		poll(fds, 7, clock_ask(control));
 		if (fds[0].revents || fds[1].revents || fds[2].revents)
 			output_flush();
 		if (fds[3].revents)
@@ -296,5 +297,7 @@ int main(void)
 			obey(next_frame());
 		if (fds[5].revents)
 			begin_session(sessions);
+		if (fds[6].revents)
+			remote_pass_refusals(refusals, control);
 	}
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Tiered storage: the config that names the store, and a "kbroker tier run" for each node. */
 #include <err.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "guest.h"
@@ -101,4 +103,22 @@ void remote_start(void)
 	if (!access(KS_S3_CONFIG, F_OK) && symlink(KS_S3_CONFIG, USUAL_S3_CONFIG))
 		err(1, "cannot create " USUAL_S3_CONFIG);
 	each_node(keep_running);
+}
+
+/* A command writes to this FIFO when S3 refuses the key in @config. Returns -1 without a file. */
+int remote_open_refusals(const char *config)
+{
+	const char *path = TEXT("%s" KS_REFUSALS, config);
+
+	if (access(config, F_OK) || mkfifo(path, 0600))
+		return -1;
+	return open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+}
+
+void remote_pass_refusals(int fifo, int host)
+{
+	char bytes[4096];
+
+	if (read(fifo, bytes, sizeof(bytes)) > 0)
+		ks_send(host, KS_KEY_REFUSED, NULL, 0);
 }

@@ -23,6 +23,8 @@
  * @fds: the other ends of its standard descriptors; -1 once they are closed
  * @input: input that it has not taken whole yet
  * @taken: how much of that it has taken
+ * @settings: the file with its settings of S3, or NULL
+ * @refusals: the FIFO beside that file, or -1
  */
 struct session {
 	int client;
@@ -32,6 +34,8 @@ struct session {
 	int fds[3];
 	struct ks_frame input;
 	size_t taken;
+	const char *settings;
+	int refusals;
 };
 
 /* ---- the command ---- */
@@ -151,6 +155,8 @@ static bool take_frame(struct session *s)
 	}
 	if (frame.kind == KS_INPUT)
 		shut(&s->fds[0]);
+	else if (frame.kind == KS_FILE)
+		root_copy_file(&frame);
 	else if (frame.kind == KS_SIGNAL)
 		signal_command(s, frame.body[0]);
 	else if (frame.kind == KS_WINDOW && frame.len == sizeof(s->window))
@@ -193,10 +199,10 @@ static bool relay(struct session *s)
 		struct pollfd fds[] = {
 			{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
 			{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
-			{ s->client, POLLIN }, { process, POLLIN },
+			{ s->client, POLLIN }, { process, POLLIN }, { s->refusals, POLLIN },
 		};
 
-		poll(fds, 5, -1);
+		poll(fds, 6, -1);
 		if (fds[0].revents)
 			pass_input(s);
 		for (int i = 1; i <= 2; i++)
@@ -206,15 +212,27 @@ static bool relay(struct session *s)
 			return false;
 		if (fds[4].revents)
 			shut(&process);
+		if (fds[5].revents)
+			remote_pass_refusals(s->refusals, s->client);
 	}
 	for (int i = 0; i < 64 && s->fds[1] >= 0 && pass_output(s, 1); i++)
 		;
 	return true;
 }
 
+static void remove_settings(const struct session *s)
+{
+	if (!s->settings)
+		return;
+	unlink(s->settings);
+	unlink(TEXT("%s" KS_REFUSALS, s->settings));
+	unlink(TEXT("%s" KS_AUTHORITIES, s->settings));
+}
+
 void session_serve(int client)
 {
-	struct session s = { .client = client };
+	struct session s = { .client = client, .refusals = -1 };
+	bool has_ended;
 	struct ks_frame frame;
 	sigset_t all;
 
@@ -222,15 +240,24 @@ void session_serve(int client)
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, NULL);
 	do {
-		if (!ks_receive(client, &frame))
+		if (!ks_receive(client, &frame)) {
+			remove_settings(&s);
 			return;
+		}
+		/* The settings come after their CAs. */
+		if (frame.kind == KS_FILE) {
+			root_copy_file(&frame);
+			s.settings = frame.body;
+		}
 		if (frame.kind == KS_VARIABLES)
 			take_variables(ks_words(&frame));
 		if (frame.kind == KS_WINDOW && frame.len == sizeof(s.window)) {
 			memcpy(&s.window, frame.body, frame.len);
 			s.terminal = true;
 		}
-	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW);
+	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW || frame.kind == KS_FILE);
+	if (s.settings)
+		s.refusals = remote_open_refusals(s.settings);
 	if (s.terminal)
 		fork_with_terminal(&s);
 	else
@@ -239,7 +266,9 @@ void session_serve(int client)
 		answer(&frame, s.terminal);
 	if (frame.kind == KS_EXEC)
 		ks_send(client, KS_MORE, NULL, 0);
-	if (!relay(&s)) {
+	has_ended = relay(&s);
+	remove_settings(&s);
+	if (!has_ended) {
 		signal_command(&s, SIGHUP);
 		return;
 	}

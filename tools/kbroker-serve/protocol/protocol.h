@@ -41,6 +41,9 @@
 #define KS_LOCATION		"remote.log.storage.location"
 #define KS_S3_CONFIG		KS_COPIES "/remote-storage.conf"
 #define KS_TIER_KEY		KS_COPIES "/remote-storage.key"
+/* Files beside the settings of S3: a FIFO that reports refused keys, and a command's CAs */
+#define KS_REFUSALS		".refusals"
+#define KS_AUTHORITIES		".pem"
 
 #define KS_BODY_MAX		(4 << 20)
 #define KS_INPUT_MAX		65536
@@ -72,10 +75,15 @@ enum ks_kind {
 	KS_READY = 'Y',		/* the web page's token; the disk's used and total bytes */
 	/* A node of --cluster sends this earlier. The setting "opened" is the answer. */
 	KS_OPEN = 'O',		/* one byte: 0 for the ports of the other nodes, 1 for all */
+	/* S3 has refused the key in a KS_FILE. Sessions send this, too. */
+	KS_KEY_REFUSED = 'K',
 	/* A virtual machine sends this without a body, and gets it back with one. */
 	KS_TIME = 'W',		/* the host's milliseconds since 1970 */
 
-	/* A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them. */
+	/*
+	 * A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them.
+	 * Before and after it, KS_FILE can bring settings of S3 that last as long as the session.
+	 */
 	KS_EXEC = 'x',		/* the directory, then the command */
 	KS_STATUS = 's',	/* the name of the setting to print */
 	KS_CHECK = 'c',		/* like KS_STATUS, and the brokers are probed */

@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "backup/store/digest.h"
+#include "backup/store/s3_credentials.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/s3_text.h"
 #include "backup/store/waits.h"
@@ -32,6 +33,8 @@
 #define PAUSE_MS_MAX		20000
 /* A mistake in the endpoint should not take a minute to show. */
 #define FIRST_CONTACT_ATTEMPTS	3
+/* The keys that one attempt may try */
+#define KEYS_MAX		4
 /* The difference of clocks that S3 tolerates */
 #define SKEW_S_MAX		900
 /* A bucket that seems to demand digests gets them for this long. It may only have been down. */
@@ -42,6 +45,7 @@
  * @store: its common part
  * @conf: its settings
  * @http: its connections
+ * @credentials: its keys
  * @reached: the server has sent a listing; constant after the store was opened
  * @digests_ms: until this time, each upload has both digests
  * @expiry: the lifetimes that the responses have announced
@@ -50,6 +54,7 @@ struct s3 {
 	struct kb_store store;
 	struct kb_s3_config conf;
 	struct kb_s3_http *http;
+	struct kb_s3_credentials *credentials;
 	bool reached;
 	atomic_int_least64_t digests_ms;
 	struct kb_expiry expiry;
@@ -62,6 +67,7 @@ struct s3 {
  * @token: for a page of a listing, the result of kb_s3_page_check(); else NULL
  * @response: the result of the last attempt
  * @attempts: how often it may be tried; a failure that would recur sets this to 0
+ * @refusal: how the server has refused the key in the last attempt
  * @size: for a range, the size of the whole object, or 0
  */
 struct call {
@@ -70,12 +76,14 @@ struct call {
 	char *token;
 	struct kb_s3_response response;
 	unsigned int attempts;
+	enum { KEY_ACCEPTED, KEY_DENIED, KEY_INVALID } refusal;
 	uint64_t size;
 };
 
-static bool has_credentials(const struct kb_s3_config *conf, const char *text)
+static bool has_credentials(const struct kb_s3_key *key, const char *text)
 {
-	return strstr(text, conf->key_id) || strstr(text, conf->secret) || (conf->token && strstr(text, conf->token));
+	return strstr(text, key->id) || strstr(text, key->secret) ||
+	       (key->token && strstr(text, key->token));
 }
 
 static bool is_one_of(const char *code, const char *const *codes)
@@ -104,6 +112,7 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 {
 	const struct kb_s3_config *conf = &c->s3->conf;
 	const struct kb_s3_response *r = &c->response;
+	const struct kb_s3_key *key = &c->request.key;
 	const char *region = r->region[0] ? r->region : e->region;
 	int64_t ahead_s = r->date ? kb_now_ms() / 1000 - r->date : 0;
 	char said[sizeof(*e) + 32];
@@ -132,19 +141,31 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 	if (region[0] && strcmp(region, conf->region) && r->status != 403)
 		return kb_store_fail(-EREMOTE, "bucket %s is in region %s, not in %s; set region = %s", conf->bucket,
 				     region, conf->region, region);
+	if (CODE_IS(e, "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken",
+		    "InvalidToken", "InvalidTokenId", "TokenRefreshRequired"))
+		c->refusal = KEY_INVALID;
+	else if (r->status == 401 || r->status == 403)
+		c->refusal = KEY_DENIED;
+	if (c->refusal == KEY_INVALID && key->issued)
+		return kb_store_fail(-EACCES, "%s refuses the key from %s (%s); %s", conf->endpoint,
+				     key->origin, e->code,
+				     "check that its issuer serves this server");
 	if (CODE_IS(e, "InvalidAccessKeyId"))
 		return kb_store_fail(-EACCES, "%s does not know the access_key_id in %s; check it, and endpoint_url",
-				     conf->endpoint, conf->origin);
+				     conf->endpoint, key->origin);
 	if (CODE_IS(e, "SignatureDoesNotMatch"))
 		return kb_store_fail(-EACCES, "%s refuses the signature; check the secret_access_key in %s",
-				     conf->endpoint, conf->origin);
-	if (CODE_IS(e, "ExpiredToken", "InvalidToken", "TokenRefreshRequired"))
-		return kb_store_fail(-EKEYEXPIRED, "the session_token in %s has expired or is wrong; get a new one",
-				     conf->origin);
+				     conf->endpoint, key->origin);
+	if (c->refusal == KEY_INVALID)
+		return kb_store_fail(-EKEYEXPIRED,
+				     "the session_token in %s has expired or is wrong; %s",
+				     key->origin, strcmp(key->origin, KB_S3_ENVIRONMENT) ?
+				     "put a new key and token there, or use a role" :
+				     "start again with new variables, or use a file or a role");
 	if (CODE_IS(e, "AccessDenied"))
 		return kb_store_fail(-EACCES,
 				     "%s refuses the request (%s); check the key in %s, and its permission s3:%s for bucket %s",
-				     conf->endpoint, said, conf->origin,
+				     conf->endpoint, said, key->origin,
 				     c->token ? "ListBucket" : c->request.method[0] == 'G' ? "GetObject" :
 				     c->request.method[0] == 'P' ? "PutObject" : "DeleteObject", conf->bucket);
 	if (r->status / 100 == 3 || !e->code[0])
@@ -190,7 +211,7 @@ static int check_response(struct call *c)
 	if (c->request.ranged && (r->status == 200 || r->status == 206 || r->status == 416))
 		return check_range(c);
 	kb_s3_error_parse(r->error, r->error_len, &error);
-	if (has_credentials(conf, error.message))
+	if (has_credentials(&c->request.key, error.message))
 		error.message[0] = '\0';
 	if (error.code[0] || (r->status != 200 && (r->status != 204 || c->request.method[0] == 'G')))
 		return fail_refused(c, &error);
@@ -205,7 +226,7 @@ static int check_response(struct call *c)
 			     c->s3->reached ? "" : "; check that endpoint_url names the port of S3");
 }
 
-static int attempt(struct call *c)
+static int send_once(struct call *c)
 {
 	const char *endpoint = c->s3->conf.endpoint, *cause = c->response.cause;
 
@@ -237,6 +258,31 @@ static int attempt(struct call *c)
 		c->attempts = 0;
 		return kb_store_fail(-EIO, "the request to %s failed (%s)", endpoint, cause);
 	}
+}
+
+/* A key that the server refuses may have a successor already. */
+static int attempt(struct call *c)
+{
+	struct kb_s3_credentials *credentials = c->s3->credentials;
+	struct kb_s3_key *key = &c->request.key;
+	unsigned int attempts = c->attempts, keys = 0;
+	int ret;
+
+	do {
+		c->attempts = attempts;
+		c->refusal = KEY_ACCEPTED;
+		ret = kb_s3_credentials_get(credentials, key);
+		if (ret && !c->s3->reached && c->attempts > FIRST_CONTACT_ATTEMPTS)
+			c->attempts = FIRST_CONTACT_ATTEMPTS;
+		if (ret && !c->s3->reached && ret != -EHOSTUNREACH)
+			c->attempts = 0;
+		ret = ret ?: send_once(c);
+	} while (c->refusal != KEY_ACCEPTED && ++keys < KEYS_MAX &&
+		 kb_s3_credentials_refused(credentials, key, c->refusal == KEY_INVALID));
+	if (!ret)
+		kb_s3_credentials_accepted(credentials, key);
+	kb_s3_key_release(key);
+	return ret;
 }
 
 /* Wait twice as long after each failure. The random half keeps clients from coming back together. */
@@ -435,23 +481,10 @@ static int s3_remove(struct kb_store *store, const char *key)
 	return ret == -ENOENT ? 0 : ret;
 }
 
-/* as SigV4 wants a parameter */
-static char *encode(const char *text)
-{
-	char *encoded = kb_alloc(3 * strlen(text) + 1), *to = encoded;
-
-	for (; *text; text++)
-		if (*text == '~' || (*text != '/' && strchr(KB_S3_KEY_CHARACTERS, *text)))
-			*to++ = *text;
-		else
-			to += sprintf(to, "%%%02X", (unsigned char)*text);
-	return encoded;
-}
-
 /* Get the page that c->token names, or the first one, and replace the token. */
 static int get_page(struct call *c, const char *prefix, unsigned int keys)
 {
-	char *token = encode(c->token), *encoded = encode(prefix);
+	char *token = kb_s3_encode(c->token), *encoded = kb_s3_encode(prefix);
 	char *target = kb_asprintf("/?%s%s%slist-type=2&max-keys=%u%s%s", *token ? "continuation-token=" : "", token,
 				   *token ? "&" : "", keys, *encoded ? "&prefix=" : "", encoded);
 	int ret;
@@ -519,6 +552,7 @@ static void s3_close(struct kb_store *store)
 {
 	struct s3 *s3 = (struct s3 *)store;
 
+	kb_s3_credentials_close(s3->credentials);
 	kb_s3_http_close(s3->http);
 	kb_s3_config_release(&s3->conf);
 	free(store->location);
@@ -550,6 +584,9 @@ int kb_store_open_s3(const char *url, struct kb_store **store)
 
 	if (ret == KB_OK)
 		ret = kb_s3_http_open(conf, &s3->http);
+	s3->credentials = ret == KB_OK ? kb_s3_credentials_open(conf) : NULL;
+	if (ret == KB_OK && !s3->credentials)
+		ret = KB_REFUSED;
 	if (ret == KB_OK) {
 		s3->store.ops = &s3_ops;
 		s3->store.remote = true;

@@ -14,14 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/store/s3_config.h"
 #include "backup/store/s3_text.h"
+#include "backup/store/s3_values.h"
 #include "common/text.h"
 #include "host/mounts.h"
 #include "kbroker.h"
 
 #define FILE_BYTES_MAX		(1 << 20)
-#define VALUE_BYTES_MAX		8192
 #define PREFIX_BYTES_MAX	512
 /* The name of systemd's credential */
 #define CREDENTIAL		"s3"
@@ -29,13 +28,9 @@
 #define LOWER_AND_DIGITS	"abcdefghijklmnopqrstuvwxyz0123456789"
 #define NAME_CHARACTERS		"ABCDEFGHIJKLMNOPQRSTUVWXYZ" LOWER_AND_DIGITS "._-"
 
-#define HINT_CREDENTIALS \
-	"put access_key_id and secret_access_key into a file, and name it with --s3-config; see 'man kbroker-backup'"
+#define VIRTUAL_RULE	"is virtual, which needs a host name in endpoint_url, not an address"
 
 #define NAMES_MAX		5
-
-/* The credentials come first. */
-enum setting { KEY_ID, SECRET, TOKEN, ENDPOINT, REGION, CA_BUNDLE, STYLE, ATTEMPTS, STALL, SERVICES, SETTINGS };
 
 static const struct {
 	const char *names[NAMES_MAX];
@@ -52,17 +47,28 @@ static const struct {
 	[ATTEMPTS] = { { "max_attempts" }, { "AWS_MAX_ATTEMPTS" } },
 	[STALL] = { { "stall_seconds" } },
 	[SERVICES] = { { "services" } },
+	[PROCESS] = { { "credential_process" } },
+	[IDENTITY_FILE] = { { "web_identity_token_file" }, { "AWS_WEB_IDENTITY_TOKEN_FILE" } },
+	[ROLE] = { { "role_arn" }, { "AWS_ROLE_ARN" } },
+	[SESSION_NAME] = { { "role_session_name" }, { "AWS_ROLE_SESSION_NAME" } },
+	[STS_ENDPOINT] = { { "endpoint_url_sts" }, { "AWS_ENDPOINT_URL_STS" } },
+	/* take_line() sets this one along with ENDPOINT. */
+	[COMMON_ENDPOINT] = { { "endpoint_url" }, { "AWS_ENDPOINT_URL" } },
+	[RELATIVE_URI] = { { "container_credentials_relative_uri" },
+			   { "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI" } },
+	[FULL_URI] = { { "container_credentials_full_uri" },
+		       { "AWS_CONTAINER_CREDENTIALS_FULL_URI" } },
+	[AUTHORIZATION] = { { "container_authorization_token" },
+			    { "AWS_CONTAINER_AUTHORIZATION_TOKEN" } },
+	[AUTHORIZATION_FILE] = { { "container_authorization_token_file" },
+				 { "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE" } },
+	[HOST_ORIGIN] = { { "host_origin" } },
+	[HOST_ISSUED] = { { "host_issued" } },
+	[HOST_ERROR] = { { "host_error" } },
+	[HOST_REFUSALS] = { { "host_refusals" } },
 };
 
-/**
- * struct values - the settings of one source, or of all
- * @text: each value, or NULL
- * @origin: the source of each one, for messages
- */
-struct values {
-	char *text[SETTINGS];
-	char *origin[SETTINGS];
-};
+bool (*kb_s3_is_shared)(const char *path);
 
 /**
  * struct reading - one pass over a file
@@ -73,6 +79,7 @@ struct values {
  * @first: the first section that has settings, or NULL
  * @several: another one has settings, too
  * @check: warn of names that are not known
+ * @quiet: print no warning
  * @empty_endpoint: number of a line that names an endpoint without a value, or 0
  */
 struct reading {
@@ -83,14 +90,13 @@ struct reading {
 	char *first;
 	bool several;
 	bool check;
+	bool quiet;
 	unsigned int empty_endpoint;
 };
 
-static void forget(char *text)
+const char *kb_s3_setting_name(enum setting i)
 {
-	if (text)
-		explicit_bzero(text, strlen(text));
-	free(text);
+	return settings[i].names[0];
 }
 
 static void release_values(struct values *v)
@@ -98,7 +104,7 @@ static void release_values(struct values *v)
 	int i;
 
 	for (i = 0; i < SETTINGS; i++) {
-		forget(v->text[i]);
+		kb_s3_forget(v->text[i]);
 		free(v->origin[i]);
 	}
 	memset(v, 0, sizeof(*v));
@@ -106,21 +112,23 @@ static void release_values(struct values *v)
 
 static void set_value(struct values *v, int i, const char *text, const char *origin)
 {
-	forget(v->text[i]);
+	kb_s3_forget(v->text[i]);
 	free(v->origin[i]);
 	v->text[i] = kb_strdup(text);
 	v->origin[i] = kb_strdup(origin);
 }
 
 /* Add what @all lacks, and release @one. */
-static void merge(struct values *all, struct values *one)
+static void merge(struct values *all, struct values *one, bool own)
 {
 	bool credentials = !all->text[KEY_ID] && !all->text[SECRET] && (one->text[KEY_ID] || one->text[SECRET]);
 	int i;
 
 	for (i = 0; i < SETTINGS; i++)
-		if (one->text[i] && (i <= TOKEN ? credentials : !all->text[i]))
+		if (one->text[i] && (i <= TOKEN ? credentials : !all->text[i])) {
 			set_value(all, i, one->text[i], one->origin[i]);
+			all->own[i] = own;
+		}
 	release_values(one);
 }
 
@@ -144,11 +152,12 @@ static void read_environment(struct values *all)
 				char *copy = kb_strdup(value);
 				size_t len = strlen(copy);
 
-				set_value(&one, i, kt_text_trim(copy, len, len + 1), "the environment");
-				forget(copy);
+				set_value(&one, i, kt_text_trim(copy, len, len + 1),
+					  KB_S3_ENVIRONMENT);
+				kb_s3_forget(copy);
 			}
 		}
-	merge(all, &one);
+	merge(all, &one, false);
 }
 
 static void take_line(void *arg, const struct kb_ini_line *line)
@@ -166,10 +175,14 @@ static void take_line(void *arg, const struct kb_ini_line *line)
 			return;
 		r->found = true;
 	}
-	for (i = 0; i < SETTINGS; i++)
+	for (i = 0; i < SETTINGS && (i < HOST_ORIGIN || !access(KB_GUEST_MARK, F_OK)); i++)
 		for (j = 0; j < NAMES_MAX && settings[i].names[j]; j++) {
 			if (!strcmp(line->name, settings[i].names[j])) {
-				if (*line->value)
+				if (i == ENDPOINT && *line->value && !line->nested &&
+				    strcmp(line->name, "endpoint_url_s3"))
+					set_value(r->values, COMMON_ENDPOINT, line->value, r->path);
+				/* An empty value must not send a token to Amazon. */
+				if (*line->value || i == STS_ENDPOINT)
 					set_value(r->values, i, line->value, r->path);
 				else if (i == ENDPOINT)
 					r->empty_endpoint = line->number;
@@ -178,6 +191,8 @@ static void take_line(void *arg, const struct kb_ini_line *line)
 			known[count++] = settings[i].names[j];
 		}
 	/* These say nothing about the store: rclone's kind of remote, and what AWS's own command prints. */
+	if (r->quiet)
+		return;
 	if (!r->check || !*line->value || !strcmp(line->name, "type") || !strcmp(line->name, "output"))
 		return;
 	meant = kb_guess(line->name, known, count);
@@ -208,11 +223,15 @@ static int parse(struct reading *r, const char *text, size_t len)
  * @values: the settings found so far
  * @profile: the profile that the environment names, or NULL
  * @profile_found: a file has it
+ * @conf: the result
+ * @quiet: this is a probe
  */
 struct search {
 	struct values values;
 	const char *profile;
 	bool profile_found;
+	struct kb_s3_config *conf;
+	bool quiet;
 };
 
 /* @own: the file is meant for kbroker, so its only section counts whatever its name */
@@ -243,15 +262,38 @@ static int read_text(struct search *s, const char *text, size_t len, bool own, s
 	return ret;
 }
 
-/* The file can be a pipe. Return: its length, up to FILE_BYTES_MAX + 1, or a negative errno */
-static ssize_t load(const char *path, char *text, struct stat *st)
+/* The guest could put a link to any file of the host in place of a shared one. */
+static bool has_left_share(const char *path, int fd)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t len = 0, n;
+	char *link = kb_asprintf("/proc/self/fd/%d", fd), *real = realpath(link, NULL);
+	bool has_left = kb_s3_is_shared(path) && (!real || !kb_s3_is_shared(real));
 
+	free(real);
+	free(link);
+	return has_left;
+}
+
+/* The file can be a pipe. Return: its length, up to FILE_BYTES_MAX + 1, or a negative errno */
+static ssize_t load(struct search *s, const char *path, char *text, struct stat *st)
+{
+	ssize_t len = 0, n;
+	int fd;
+
+	if (!stat(path, st) && S_ISFIFO(st->st_mode)) {
+		s->conf->has_pipe = true;
+		if (s->quiet)
+			return -ESPIPE;
+	}
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | (s->quiet ? O_NONBLOCK : 0));
 	if (fd < 0)
 		return -errno;
+	s->conf->has_pipe |= isatty(fd);
+	s->conf->has_shared |= kb_s3_is_shared && kb_s3_is_shared(path);
 	n = fstat(fd, st) ? -1 : 1;
+	if (s->quiet && (isatty(fd) || (kb_s3_is_shared && has_left_share(path, fd)))) {
+		errno = EPERM;
+		n = -1;
+	}
 	while (n > 0 && len <= FILE_BYTES_MAX) {
 		n = read(fd, text + len, (size_t)(FILE_BYTES_MAX + 1 - len));
 		len += n;
@@ -266,9 +308,9 @@ static int read_file(struct search *s, const char *path, bool own)
 {
 	char *text = kb_alloc(2 * FILE_BYTES_MAX);
 	struct values one = { 0 };
-	struct reading r = { .path = path, .values = &one };
+	struct reading r = { .path = path, .values = &one, .quiet = s->quiet };
 	struct stat st = { 0 };
-	ssize_t len = load(path, text, &st);
+	ssize_t len = load(s, path, text, &st);
 	int ret = KB_OK;
 
 	if (len > FILE_BYTES_MAX)
@@ -277,10 +319,11 @@ static int read_file(struct search *s, const char *path, bool own)
 		ret = read_text(s, text, kt_text_decode(text, (size_t)len, 2 * FILE_BYTES_MAX), own, &r);
 	else if (own || (len != -ENOENT && len != -ENOTDIR && len != -EACCES))
 		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
-	if (ret == KB_OK && one.text[SECRET] && S_ISREG(st.st_mode) && st.st_mode & 0004)
+	if (ret == KB_OK && !s->quiet && one.text[SECRET] &&
+	    S_ISREG(st.st_mode) && st.st_mode & 0004)
 		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'",
 			path);
-	merge(&s->values, &one);
+	merge(&s->values, &one, own);
 	if (len > 0)
 		explicit_bzero(text, (size_t)(len + len / 2));
 	free(text);
@@ -291,13 +334,14 @@ static int read_file(struct search *s, const char *path, bool own)
 static int read_aws_file(struct search *s, const char *path_variable, const char *name)
 {
 	const char *home = variable("HOME");
-	const struct passwd *user;
-	char *path;
+	struct passwd entry, *user = NULL;
+	char *path, strings[4096];
 	int ret;
 
 	if (variable(path_variable))
 		return read_file(s, variable(path_variable), false);
-	user = home ? NULL : getpwuid(geteuid());
+	if (!home)
+		getpwuid_r(geteuid(), &entry, strings, sizeof(strings), &user);
 	if (!home && !user)
 		return KB_OK;
 	path = kb_asprintf("%s/.aws/%s", home ? home : user->pw_dir, name);
@@ -319,15 +363,17 @@ static int read_sources(struct search *s, const char *file)
 		ret = read_file(s, path, true);
 	free(path);
 	/* A file that has a server and its key is complete: other settings are meant for another server. */
-	if (ret != KB_OK || (s->values.text[ENDPOINT] && s->values.text[SECRET]))
+	if (ret != KB_OK || (s->values.text[ENDPOINT] && s->values.text[SECRET]) ||
+	    s->values.text[HOST_ERROR])
 		return ret;
 	read_environment(&s->values);
 	ret = read_aws_file(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
 	if (ret == KB_OK)
 		ret = read_aws_file(s, "AWS_CONFIG_FILE", "config");
-	if (ret == KB_OK && s->profile && !s->profile_found && !s->values.text[SECRET])
-		ret = kb_fail(ENOENT, HINT_CREDENTIALS, "no file has the profile %s, which AWS_PROFILE names",
-			      s->profile);
+	if (ret == KB_OK && s->profile && !s->profile_found && !s->values.text[SECRET] &&
+	    !s->values.own[kb_s3_role_setting(&s->values)])
+		ret = kb_fail(ENOENT, KB_S3_HINT_CREDENTIALS,
+			      "no file has the profile %s, which AWS_PROFILE names", s->profile);
 	return ret;
 }
 
@@ -365,7 +411,7 @@ static int read_url(const char *url, struct kb_s3_config *conf)
 	return ret;
 }
 
-static int wrong(const struct values *v, enum setting i, const char *rule)
+int kb_s3_wrong(const struct values *v, enum setting i, const char *rule)
 {
 	return kb_fail(EINVAL, NULL, "%s in %s %s", settings[i].names[0], v->origin[i], rule);
 }
@@ -377,30 +423,8 @@ static int take_number(const struct values *v, enum setting i, unsigned int *num
 	if (!text)
 		return KB_OK;
 	*number = strlen(text) <= 4 && consists_of(text, "0123456789") ? (unsigned int)atoi(text) : 0;
-	return *number && *number <= 1000 ? KB_OK : wrong(v, i, "must be a number from 1 to 1000");
-}
-
-static int take_credentials(struct values *v, struct kb_s3_config *conf)
-{
-	const char *at;
-	int i;
-
-	if (!v->text[KEY_ID] && !v->text[SECRET])
-		return kb_fail(ENOKEY, HINT_CREDENTIALS,
-			       "there is no access key for S3; kbroker takes none from roles, single sign-on or programs");
-	if (!v->text[SECRET])
-		return wrong(v, KEY_ID, "needs a secret_access_key beside it");
-	if (!v->text[KEY_ID])
-		return wrong(v, SECRET, "needs an access_key_id beside it");
-	for (i = KEY_ID; i <= TOKEN; i++)
-		for (at = v->text[i]; at && *at; at++)
-			if (*at < (i == SECRET ? ' ' : '!') || *at > '~' || at - v->text[i] >= VALUE_BYTES_MAX)
-				return wrong(v, i, "is too long, or has a blank or a character beyond ASCII");
-	conf->key_id = kb_strdup(v->text[KEY_ID]);
-	conf->secret = kb_strdup(v->text[SECRET]);
-	conf->token = v->text[TOKEN] ? kb_strdup(v->text[TOKEN]) : NULL;
-	conf->origin = kb_strdup(v->origin[KEY_ID]);
-	return KB_OK;
+	return *number && *number <= 1000 ? KB_OK :
+	       kb_s3_wrong(v, i, "must be a number from 1 to 1000");
 }
 
 static bool ends_with(const char *text, const char *end)
@@ -408,23 +432,7 @@ static bool ends_with(const char *text, const char *end)
 	return strlen(text) >= strlen(end) && !strcasecmp(text + strlen(text) - strlen(end), end);
 }
 
-/**
- * struct server - the parts of an endpoint
- * @tls: its scheme is https
- * @rest: the text after the scheme
- * @host: its name or address, without brackets
- * @numeric: @host is an address
- * @loopback: @host is this machine
- */
-struct server {
-	bool tls;
-	const char *rest;
-	char host[256];
-	bool numeric;
-	bool loopback;
-};
-
-static bool parse_endpoint(const char *text, struct server *s)
+bool kb_s3_endpoint_parse(const char *text, struct kb_s3_server *s)
 {
 	const char *host, *at;
 	struct in6_addr v6;
@@ -460,19 +468,20 @@ static bool parse_endpoint(const char *text, struct server *s)
 }
 
 /* Inside kbroker-serve, this name stands for the host's loopback. */
-static bool is_on_host(const struct server *s)
+static bool is_on_host(const struct kb_s3_server *s)
 {
 	static const char name[] = "host.internal";
 	size_t len = strcspn(s->rest, ":/");
 
-	return len == strlen(name) && !strncmp(s->rest, name, len) && !access(KB_GUEST_MARK, F_OK);
+	return len == strlen(name) && !strncmp(s->rest, name, len) &&
+	       (kb_s3_is_shared || !access(KB_GUEST_MARK, F_OK));
 }
 
-static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
+static int take_endpoint(const struct values *v, struct kb_s3_config *conf, bool quiet)
 {
 	const char *style = v->text[STYLE] ? v->text[STYLE] : "auto", *scheme;
 	bool virtual = !strcasecmp(style, "virtual");
-	struct server s;
+	struct kb_s3_server s;
 	size_t len;
 
 	if (v->text[ENDPOINT])
@@ -482,22 +491,22 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 					     strncmp(conf->region, "cn-", 3) ? "" : ".cn");
 	for (len = strlen(conf->endpoint); len && conf->endpoint[len - 1] == '/'; len--)
 		conf->endpoint[len - 1] = '\0';
-	if (!parse_endpoint(conf->endpoint, &s))
-		return wrong(v, ENDPOINT, "must have the form https://HOST or https://HOST:PORT, without credentials");
+	if (!kb_s3_endpoint_parse(conf->endpoint, &s))
+		return kb_s3_wrong(v, ENDPOINT, KB_S3_ENDPOINT_RULE);
 	/* Amazon's certificates do not cover a bucket that has a dot in its name. */
 	if (!strcasecmp(style, "auto"))
 		virtual = !v->text[ENDPOINT] && consists_of(conf->bucket, LOWER_AND_DIGITS "-");
 	else if (!virtual && strcasecmp(style, "path"))
-		return wrong(v, STYLE, "must be auto, path or virtual");
+		return kb_s3_wrong(v, STYLE, "must be auto, path or virtual");
 	if (virtual && s.numeric)
-		return wrong(v, STYLE, "is virtual, which needs a host name in endpoint_url, not an address");
+		return kb_s3_wrong(v, STYLE, VIRTUAL_RULE);
 	scheme = s.tls ? "https" : "http";
 	if (virtual)
 		conf->url = kb_asprintf("%s://%s.%s", scheme, conf->bucket, s.rest);
 	else
 		conf->url = kb_asprintf("%s://%s/%s", scheme, s.rest, conf->bucket);
 	conf->loopback = s.loopback;
-	if (!s.tls && !s.loopback && !is_on_host(&s))
+	if (!quiet && !s.tls && !s.loopback && !is_on_host(&s))
 		kb_warn("%s does not use TLS: others on the network can read and change the records",
 			conf->endpoint);
 	return KB_OK;
@@ -505,18 +514,25 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 
 unsigned int kb_s3_attempts_default = 10;
 
-static int take_values(struct values *v, struct kb_s3_config *conf)
+static int take_values(struct values *v, struct kb_s3_config *conf, bool quiet)
 {
-	int ret = take_credentials(v, conf);
+	enum setting role = kb_s3_role_setting(v);
+	int ret;
 
 	conf->region = kb_strdup(v->text[REGION] ? v->text[REGION] : "us-east-1");
+	ret = kb_s3_source_take(v, conf);
+	if (ret == KB_OK && !quiet && conf->source.kind == KB_S3_KEY && role != KEY_ID &&
+	    v->own[role])
+		kb_warn("%s in %s is ignored, because there is an access key in %s",
+			kb_s3_setting_name(role), v->origin[role], conf->source.place);
 	if (ret == KB_OK && (!conf->region[0] || strlen(conf->region) > 32 ||
 			     !consists_of(conf->region, NAME_CHARACTERS)))
-		ret = wrong(v, REGION, "must be a name like eu-central-1");
+		ret = kb_s3_wrong(v, REGION, "must be a name like eu-central-1");
 	if (ret == KB_OK && v->text[CA_BUNDLE]) {
 		conf->ca_bundle = kb_strdup(v->text[CA_BUNDLE]);
 		if (access(conf->ca_bundle, R_OK))
-			ret = wrong(v, CA_BUNDLE, "is not the path of a file that can be read");
+			ret = kb_s3_wrong(v, CA_BUNDLE,
+					  "is not the path of a file that can be read");
 	}
 	conf->attempts = kb_s3_attempts_default;
 	conf->stall_s = 30;
@@ -524,21 +540,48 @@ static int take_values(struct values *v, struct kb_s3_config *conf)
 		ret = take_number(v, ATTEMPTS, &conf->attempts);
 	if (ret == KB_OK)
 		ret = take_number(v, STALL, &conf->stall_s);
-	return ret == KB_OK ? take_endpoint(v, conf) : ret;
+	return ret == KB_OK ? take_endpoint(v, conf, quiet) : ret;
 }
 
-int kb_s3_config_read(const char *url, const char *file, struct kb_s3_config *conf)
+static int read_config(const char *url, const char *file, struct kb_s3_config *conf, bool quiet)
 {
-	struct search s = { 0 };
+	struct search s = { .conf = conf, .quiet = quiet };
 	int ret;
 
 	memset(conf, 0, sizeof(*conf));
+	conf->file = file ? kb_strdup(file) : NULL;
 	ret = read_url(url, conf);
 	if (ret == KB_OK)
 		ret = read_sources(&s, file);
 	if (ret == KB_OK)
-		ret = take_values(&s.values, conf);
+		ret = take_values(&s.values, conf, quiet);
 	release_values(&s.values);
+	return ret;
+}
+
+int kb_s3_config_read(const char *url, const char *file, struct kb_s3_config *conf)
+{
+	return read_config(url, file, conf, false);
+}
+
+int kb_s3_config_probe(const char *url, const char *file, struct kb_s3_config *conf)
+{
+	return read_config(url, file, conf, true);
+}
+
+/* Without these refusals, a half-written file could lead to another identity or another server. */
+int kb_s3_config_read_again(const struct kb_s3_config *first, struct kb_s3_config *conf)
+{
+	static const char hint[] = "that change needs a restart";
+	char *url = kb_asprintf("s3://%s", first->bucket);
+	int ret = kb_s3_config_probe(url, first->file, conf);
+
+	free(url);
+	if (ret == KB_OK && strcmp(conf->source.place, first->source.place))
+		return kb_fail(EINVAL, hint, "the credentials are now in %s, and no longer in %s",
+			       conf->source.place, first->source.place);
+	if (ret == KB_OK && (strcmp(conf->url, first->url) || strcmp(conf->region, first->region)))
+		return kb_fail(EINVAL, hint, "the settings of S3 name another server or region");
 	return ret;
 }
 
@@ -549,9 +592,7 @@ void kb_s3_config_release(struct kb_s3_config *conf)
 	free(conf->endpoint);
 	free(conf->url);
 	free(conf->region);
-	forget(conf->key_id);
-	forget(conf->secret);
-	forget(conf->token);
-	free(conf->origin);
+	kb_s3_source_release(&conf->source);
+	free(conf->file);
 	free(conf->ca_bundle);
 }

@@ -105,6 +105,14 @@ struct attempt {
 	curl_off_t moved;
 };
 
+int kb_s3_curl_load(const struct kb_library_call *wanted, void *table)
+{
+	struct kb_library library = libcurl;
+
+	library.calls = wanted;
+	return kb_library_load(&library, table);
+}
+
 int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http)
 {
 	int ret = kb_library_load(&libcurl, &curl);
@@ -323,7 +331,7 @@ static bool make_headers(const struct kb_s3_config *conf, const struct kb_s3_req
 	free(host);
 	if (!added)
 		return false;
-	if (conf->token && !add_header(list, "x-amz-security-token", conf->token))
+	if (request->key.token && !add_header(list, "x-amz-security-token", request->key.token))
 		return false;
 	if (request->ranged) {
 		char range[48];

@@ -9,6 +9,7 @@
 
 #include "backup/store/s3_config.h"
 
+struct kb_library_call;
 struct kb_s3_http;
 
 /**
@@ -25,6 +26,7 @@ struct kb_s3_http;
  * @lates: how many of its attempts have missed their deadlines; each doubles the next one
  * @sha256: the digest of @data, as it is signed
  * @md5: its MD5 digest, or "" to send none
+ * @key: the key that signs it
  * @source: for a PUT that copies an object, its bucket and key; else NULL
  */
 struct kb_s3_request {
@@ -40,6 +42,7 @@ struct kb_s3_request {
 	unsigned int lates;
 	char sha256[65];
 	char md5[25];
+	struct kb_s3_key key;
 	const char *source;
 };
 
@@ -82,6 +85,8 @@ struct kb_s3_response {
 	char cause[256];
 };
 
+/** kb_s3_curl_load() - fill @table with further functions of libcurl, as kb_library_load() does */
+int kb_s3_curl_load(const struct kb_library_call *wanted, void *table);
 /** kb_s3_http_open() - load libcurl; @conf must stay valid. KB_OK or KB_REFUSED (reported) */
 int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http);
 void kb_s3_http_close(struct kb_s3_http *http);
@@ -92,6 +97,8 @@ enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_r
 
 /* s3_sign.c: values of headers, to be freed */
 char *kb_s3_host(const struct kb_s3_config *conf);
+/** kb_s3_encode() - encode a parameter as SigV4 wants it */
+char *kb_s3_encode(const char *text);
 /** kb_s3_authorization() - sign @request; @time is the value of its header x-amz-date */
 char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time);
 

@@ -13,11 +13,13 @@
  * @line: the current setting
  * @nested_from: lines with this indentation or more belong to a service's block; 0 outside one
  * @foreign: that service is not S3
+ * @sts: it is STS
  */
 struct ini {
 	struct kb_ini_line line;
 	size_t nested_from;
 	bool foreign;
+	bool sts;
 };
 
 static char *skip_word(char *text, const char *word)
@@ -88,20 +90,30 @@ static const char *read_line(struct ini *ini, char *text)
 		return read_section(ini, text);
 	if (indent < ini->nested_from)
 		ini->nested_from = 0;
-	if (ini->nested_from && ini->foreign)
-		return NULL;
+	ini->line.nested = ini->nested_from;
 	sign = text + strcspn(text, "=:");
+	if (ini->nested_from && ini->foreign) {
+		if (ini->sts && *sign) {
+			*sign = '\0';
+			ini->line.value = plain_value(sign + 1);
+			if (ini->line.value && !strcmp(plain_name(text), "endpoint_url"))
+				ini->line.name = "endpoint_url_sts";
+		}
+		return NULL;
+	}
 	if (!*sign || sign == text)
 		return "a setting has the form NAME = VALUE";
 	*sign = '\0';
 	name = plain_name(text);
-	ini->line.value = plain_value(sign + 1);
+	ini->line.value = strcmp(name, "credential_process") ? plain_value(sign + 1) :
+			  kt_trim(sign + 1, BLANKS);
 	if (!ini->line.value)
 		return "a quote is not closed";
 	ini->line.name = name;
 	if (!*ini->line.value && !ini->nested_from) {
 		ini->nested_from = indent + 1;
 		ini->foreign = strcmp(name, "s3");
+		ini->sts = !strcmp(name, "sts");
 	}
 	return NULL;
 }

@@ -27,6 +27,18 @@ char *kb_s3_host(const struct kb_s3_config *conf)
 	return kb_asprintf("%.*s", (int)strcspn(host, "/"), host);
 }
 
+char *kb_s3_encode(const char *text)
+{
+	char *encoded = kb_alloc(3 * strlen(text) + 1), *to = encoded;
+
+	for (; *text; text++)
+		if (*text == '~' || (*text != '/' && strchr(KB_S3_KEY_CHARACTERS, *text)))
+			*to++ = *text;
+		else
+			to += sprintf(to, "%%%02X", (unsigned char)*text);
+	return encoded;
+}
+
 static char *optional_header(const char *name, const char *value)
 {
 	return value ? kb_asprintf("%s:%s\n", name, value) : kb_strdup("");
@@ -36,7 +48,7 @@ static void digest_request(const struct kb_s3_config *conf, const struct kb_s3_r
 			   const char *names, char hex[KB_DIGEST_TEXT_SIZE])
 {
 	char *source = optional_header("x-amz-copy-source", request->source);
-	char *token = optional_header("x-amz-security-token", conf->token);
+	char *token = optional_header("x-amz-security-token", request->key.token);
 	char *host = kb_s3_host(conf), *text;
 	const char *query = strchrnul(request->target, '?');
 	uint8_t digest[KB_DIGEST_LEN];
@@ -58,9 +70,10 @@ char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_re
 {
 	char *names = kb_asprintf("host;x-amz-content-sha256;%sx-amz-date%s",
 				  request->source ? "x-amz-copy-source;" : "",
-				  conf->token ? ";x-amz-security-token" : "");
+				  request->key.token ? ";x-amz-security-token" : "");
 	char *scope = kb_asprintf("%.8s/%s/s3/aws4_request", time, conf->region);
-	char *secret = kb_asprintf("AWS4%s", conf->secret), *day = kb_asprintf("%.8s", time), *text, *result;
+	char *secret = kb_asprintf("AWS4%s", request->key.secret);
+	char *day = kb_asprintf("%.8s", time), *text, *result;
 	char hex[KB_DIGEST_TEXT_SIZE];
 	uint8_t key[KB_DIGEST_LEN];
 
@@ -71,8 +84,8 @@ char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_re
 	sign(key, sizeof(key), "s3", key);
 	sign(key, sizeof(key), "aws4_request", key);
 	sign(key, sizeof(key), text, key);
-	result = kb_asprintf(ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s", conf->key_id, scope, names,
-			     kb_hex_print(key, sizeof(key), hex));
+	result = kb_asprintf(ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s",
+			     request->key.id, scope, names, kb_hex_print(key, sizeof(key), hex));
 	explicit_bzero(secret, strlen(secret));
 	free(secret);
 	free(names);

@@ -34,24 +34,32 @@ struct kb_s3_error {
 
 void kb_s3_error_parse(const char *xml, size_t len, struct kb_s3_error *error);
 
+/** kb_s3_element() - copy the text at @path, such as "/A/B", if the document is complete */
+bool kb_s3_element(const char *xml, size_t len, const char *path, char *text, size_t size);
+/** kb_s3_time_parse() - "2026-01-30T12:00:00.000Z" in ms, or -1 */
+int64_t kb_s3_time_parse(const char *text);
+
 /**
  * struct kb_ini_line - one setting of a file
  * @section: the section that it is in, without "profile "; "" before the first one
  * @name: in lower case, with "_" for "-" and ".", and without "aws_"
- * @value: without blanks, quotes and comments; it can be empty
+ * @value: without blanks, and except for a command without quotes and comments; it can be empty
  * @number: its line, from 1
+ * @nested: it is in the block of a service
  */
 struct kb_ini_line {
 	const char *section;
 	const char *name;
 	const char *value;
 	unsigned int number;
+	bool nested;
 };
 
 /**
  * kb_s3_ini_parse() - read an INI file as AWS's tools write it, or a file of shell variables
  * @text: UTF-8 with a NUL behind its @len bytes; it is changed, and the settings point into it
- * @visit: called for each setting, also for those nested under "s3 =", but not under another service
+ * @visit: called for each setting, also for those nested under "s3 =", but not under another
+ *	service, except that the endpoint_url under "sts =" is passed as endpoint_url_sts
  * @bad_line: result: the line that is wrong
  *
  * Return: NULL, or an error message that quotes nothing from the file.

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "backup/store/s3_key.h"
 #include "backup/store/s3_text.h"
 
 #define PATH_SIZE 256
@@ -21,6 +22,7 @@
  * @closed: the last element of @path was reported as closed
  * @text: the text since the last tag, with "?" for references to other characters than printable ASCII
  * @text_len: its length
+ * @has_keys: an element can be as long as a session token
  * @why: the parse error, or NULL
  */
 struct xml {
@@ -28,8 +30,9 @@ struct xml {
 	const char *end;
 	char path[PATH_SIZE];
 	bool closed;
-	char text[KB_S3_TEXT_SIZE];
+	char text[KB_S3_KEY_BYTES_MAX + 1];
 	size_t text_len;
+	bool has_keys;
 	const char *why;
 };
 
@@ -64,7 +67,7 @@ static bool skip_past(struct xml *x, const char *word)
 
 static bool add_text(struct xml *x, const char *text, size_t len)
 {
-	if (len >= sizeof(x->text) - x->text_len)
+	if (len >= (x->has_keys ? sizeof(x->text) : KB_S3_TEXT_SIZE) - x->text_len)
 		return fail(x, "an element is too long");
 	if (memchr(text, 0, len))
 		return fail(x, malformed);
@@ -167,13 +170,13 @@ static int64_t parse_size(const char *text)
 	return len && len <= 18 && !text[len] ? strtoll(text, NULL, 10) : -1;
 }
 
-/* "2026-01-30T12:00:00.000Z" in ms, or -1 */
-static int64_t parse_time(const char *text)
+int64_t kb_s3_time_parse(const char *text)
 {
 	struct tm tm = { 0 };
 	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
 	int64_t ms, unit = 100;
 
+	rest = rest ?: strptime(text, "%Y-%m-%d %H:%M:%S", &tm);
 	if (!rest)
 		return -1;
 	ms = (int64_t)timegm(&tm) * 1000;
@@ -220,7 +223,7 @@ static bool next_object(struct page *p)
 		else if (!strcmp(name, "/Contents/Size"))
 			p->size = parse_size(x->text);
 		else if (!strcmp(name, "/Contents/LastModified"))
-			p->about.modified_ms = parse_time(x->text);
+			p->about.modified_ms = kb_s3_time_parse(x->text);
 		else if (!strcmp(name, "/Contents/StorageClass"))
 			p->about.archived = !strcmp(x->text, "GLACIER") ||
 					    !strcmp(x->text, "DEEP_ARCHIVE");
@@ -282,11 +285,28 @@ void kb_s3_error_parse(const char *xml, size_t len, struct kb_s3_error *error)
 
 	memset(error, 0, sizeof(*error));
 	while (next_element(&x)) {
-		if (!strcmp(x.path, "/Error/Code"))
+		/* STS wraps its errors. */
+		const char *path = x.path + (strncmp(x.path, "/ErrorResponse/", 15) ? 0 : 14);
+
+		if (!strcmp(path, "/Error/Code"))
 			copy_printable(error->code, sizeof(error->code), &x);
-		else if (!strcmp(x.path, "/Error/Message"))
+		else if (!strcmp(path, "/Error/Message"))
 			copy_printable(error->message, sizeof(error->message), &x);
-		else if (!strcmp(x.path, "/Error/Region"))
+		else if (!strcmp(path, "/Error/Region"))
 			copy_printable(error->region, sizeof(error->region), &x);
 	}
+}
+
+bool kb_s3_element(const char *xml, size_t len, const char *path, char *text, size_t size)
+{
+	struct xml x = { .at = xml, .end = xml + len, .has_keys = true };
+	bool found = false;
+
+	while (next_element(&x))
+		if (!strcmp(x.path, path) && x.text_len < size) {
+			strcpy(text, x.text);
+			found = true;
+		}
+	explicit_bzero(x.text, sizeof(x.text));
+	return found && !x.why;
 }
