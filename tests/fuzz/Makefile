@@ -79,7 +79,7 @@ $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/tools/common/text.o $(BUILD)/kmod/base/
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
 $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
 # The files of their parsers also have requests to the kernel, which they never make.
-$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject: \
+$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject $(BUILD)/s3key: \
 	FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
 $(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
 $(BUILD)/token: $(TOKEN_ALL)

@@ -3,7 +3,10 @@
 #include <string.h>
 
 #include "backup/store/s3_key.h"
+#include "kbroker.h"
 #include "tests/fuzz/fuzz.h"
+
+struct kb_state kb;
 
 static void check(const char *why, struct kb_s3_key *key)
 {
