@@ -60,7 +60,8 @@ static void fit_checksums(void)
 
 	if (object.branch.id && kb_tier_table_decode(&table, &object, stored + at))
 		for (size_t i = 0; i < table.count; i++) {
-			size_t from = kb_tier_block_at(&table, i), len = table.blocks[i].stop - from;
+			size_t from = kb_tier_block_at(&table, i);
+			size_t len = table.blocks[i].stop - from;
 			uint32_t crc = htobe32(kbr_crc32c(0, stored + from, len));
 
 			memcpy(stored + at + (i + 1) * KB_TIER_ENTRY_LEN - sizeof(crc), &crc,

@@ -97,7 +97,7 @@ struct crypt_store {
 	uint8_t key[KEY_LEN];
 	uint8_t name_key[KEY_LEN];
 	uint8_t key_id[16];
-	_Atomic(uint8_t *) spare;
+	uint8_t *_Atomic spare;
 };
 
 static bool begins(const char *key, const char *prefix)
