@@ -97,7 +97,7 @@ struct crypt_store {
 	uint8_t key[KEY_LEN];
 	uint8_t name_key[KEY_LEN];
 	uint8_t key_id[16];
-	uint8_t *_Atomic spare;
+	uint8_t *spare;
 };
 
 static bool begins(const char *key, const char *prefix)
@@ -172,16 +172,21 @@ static bool takes_spare(const char *key, size_t len)
 	return has_segments(key) && len <= SPARE_BYTES;
 }
 
+static uint8_t *swap_spare(struct crypt_store *s, uint8_t *buffer)
+{
+	return __atomic_exchange_n(&s->spare, buffer, __ATOMIC_ACQ_REL);
+}
+
 static uint8_t *borrow(struct crypt_store *s, const char *key, size_t len)
 {
 	if (!takes_spare(key, len))
 		return kb_realloc(NULL, len);
-	return atomic_exchange(&s->spare, NULL) ?: kb_realloc(NULL, SPARE_BYTES);
+	return swap_spare(s, NULL) ?: kb_realloc(NULL, SPARE_BYTES);
 }
 
 static void give_back(struct crypt_store *s, const char *key, size_t len, uint8_t *sealed)
 {
-	free(takes_spare(key, len) ? atomic_exchange(&s->spare, sealed) : sealed);
+	free(takes_spare(key, len) ? swap_spare(s, sealed) : sealed);
 }
 
 static void seal(struct crypt_store *s, const char *key, const uint8_t *data, size_t size,
