@@ -88,22 +88,21 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 {
 	struct kbr_log *log = &part->log;
 	u32 version = READ_ONCE(log->tier.version);
-	bool attach = report->flags & KBROKER_TIER_ATTACH;
 	bool active = READ_ONCE(log->tier.active);
 	s64 floor = READ_ONCE(log->tier.floor);
 	int err;
 
-	if (!attach && report->end > kbr_partition_stable(part))
+	if (!report->flags && report->end > kbr_partition_stable(part))
 		return -ERANGE;
 	err = kbr_log_tier_report(log, report);
 	if (err)
 		return err;
-	if (attach) {
+	if (report->flags & KBROKER_TIER_ATTACH) {
 		/* The store has only committed records. */
 		kbr_partition_raise_hw(part, report->end);
 		err = kbr_dir_sync(log->env->dir, log->name);
 	}
-	if (floor != READ_ONCE(log->tier.floor) || attach || !active)
+	if (floor != READ_ONCE(log->tier.floor) || report->flags || !active)
 		atomic_set(&part->topic->broker->checkpoints_due, 1);
 	else if (version == READ_ONCE(log->tier.version))
 		return 0;
@@ -117,8 +116,7 @@ int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report 
 	struct kbr_topic *topic;
 	int idx, err;
 
-	if (report->flags & ~(KBROKER_TIER_ATTACH | KBROKER_TIER_HISTORY) ||
-	    report->state > KBROKER_REMOTE_STATE_CONFLICT ||
+	if (report->flags & ~KBROKER_TIER_ATTACH || report->state > KBROKER_REMOTE_STATE_CONFLICT ||
 	    report->start < -1 || report->end < 0 || report->end > S64_MAX / 2 ||
 	    report->oldest_ms < 0 || report->expired.newest_ms < 0 || report->overdue.newest_ms < 0)
 		return -EINVAL;

@@ -44,7 +44,6 @@ static void kbr_log_tier_set_locked(struct kbr_log *log, s64 floor, s64 end, u64
 
 static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_tier_report *report)
 {
-	bool outdated = log->history.len && !(report->flags & KBROKER_TIER_HISTORY);
 	bool attach = report->flags & KBROKER_TIER_ATTACH;
 	struct kbr_log_tier *tier = &log->tier;
 	int err;
@@ -61,8 +60,7 @@ static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_
 		if (err)
 			return err;
 	}
-	/* The history would not name the objects of a service that does not know of it. */
-	kbr_log_tier_set_locked(log, log->start, outdated ? 0 : report->end, report->bytes);
+	kbr_log_tier_set_locked(log, log->start, report->end, report->bytes);
 	kbr_log_raise_floor_locked(log, min(report->start, log->start));
 	WRITE_ONCE(tier->oldest_ms, report->oldest_ms);
 	tier->expired = report->expired;

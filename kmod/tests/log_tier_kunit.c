@@ -301,7 +301,6 @@ static void kbr_floor_crash(struct kunit *test, s64 start)
 	kbr_log_tier_open(&fix->log, 0);
 }
 
-/* A history survives a crash. A service that ignores it lets no record leave the disk. */
 static void kbr_floor_test_history(struct kunit *test)
 {
 	struct fix *fix = kbr_floor_fill(test);
@@ -311,11 +310,6 @@ static void kbr_floor_test_history(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_log_history_set(&fix->log, "first", 5), 0);
 	kbr_floor_crash(test, 0);
 	kbr_floor_expect_history(test, "first");
-	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 1), 0);
-	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50), 0);
-	KUNIT_EXPECT_EQ(test, kbr_log_evictable(&fix->log), 0);
-	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50, .flags = KBROKER_TIER_HISTORY), 0);
-	KUNIT_EXPECT_EQ(test, kbr_log_evictable(&fix->log), 50);
 }
 
 /* A failing disk refuses a new history. A full one takes it, and loses the old file meanwhile. */

@@ -300,7 +300,7 @@ static void kbr_tt_test_bad_reports(struct kunit *test)
 		{ { .end = 30, .leader_epoch = -1 }, -ESTALE },
 		{ { .end = KBR_TT_RECORDS + 1 }, -ERANGE },
 		{ { .end = 100, .flags = KBROKER_TIER_ATTACH }, -EEXIST },
-		{ { .end = 30, .flags = 4 }, -EINVAL },
+		{ { .end = 30, .flags = 2 }, -EINVAL },
 		{ { .end = 30, .state = KBROKER_REMOTE_STATE_CONFLICT + 1 }, -EINVAL },
 		{ { .end = 30, .start = -2 }, -EINVAL },
 		{ { .end = -1 }, -EINVAL },

@@ -114,7 +114,7 @@ struct kbroker_tier_age {
  * @partition: the partition's number
  * @leader_epoch: the epoch in which the store was compared with the log
  * @state: enum kbroker_remote_state
- * @flags: KBROKER_TIER_ATTACH and KBROKER_TIER_HISTORY
+ * @flags: KBROKER_TIER_ATTACH, or 0
  * @start: raise the log start to this offset, but not above the local start; -1 leaves it alone
  * @end: the remote end. The records from the local start up to here have been read back from the
  *	store, so that local retention may remove them from the disk; 0 allows nothing
@@ -144,8 +144,6 @@ struct kbroker_tier_report {
 
 /* The log has never had a record. Let it begin at @end, behind the records in the store. */
 #define KBROKER_TIER_ATTACH	0x1
-/* The history names the objects up to @end. If the log has one, @end counts only with this flag. */
-#define KBROKER_TIER_HISTORY	0x2
 
 /*
  * Replace the last report of a partition. A report counts until the leader epoch changes. The

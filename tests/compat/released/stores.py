@@ -135,7 +135,7 @@ def read_back(wanted, key):
 def upload(who, key):
     before = files(f"{STORE}/_tier", "*.log")
     offload("both", 10)
-    equal(f"{who} uploads, and reads the objects of both versions",
+    equal(f"{who} uploads, and reads all objects",
           cat(device("both")), lines(0, offsets("both").log_end))
     say(before.items() < files(f"{STORE}/_tier", "*.log").items(), "it only adds objects")
     is_whole(f"after {who}", key)
@@ -168,14 +168,23 @@ def test(version, wanted):
     read_back(wanted, key)
     # After an hour without power, retention by time waits in case the clock is wrong.
     tier_lib.alter("both", "local.retention.ms=1", "local.retention.bytes=0")
-    upload("the current service", key)
-    say(released_command(version)("tier", "verify", *key), "the released command verifies it, too")
     current.stop()
     released = service(key, version)
     upload("the released service", key)
     say(os.path.samefile(f"/proc/{released.process.pid}/exe", f"{built(version)}/tools/kbroker"),
         "it is the released program")
+    say(released_command(version)("tier", "verify", *key), "the released command verifies it, too")
     released.stop()
+    current.start()
+    upload("the current service", key)
+    current.stop()
+    # The released service cannot read the new objects, but what it uploads must not be lost.
+    released.start()
+    offload("both", 10)
+    released.stop()
+    current.start()
+    upload("the current service, after a downgrade,", key)
+    current.stop()
     replace_broker(wanted, key)
 
 

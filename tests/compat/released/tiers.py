@@ -37,8 +37,17 @@ def dumped():
     return kbroker("log", "dump", PLACE, "--topic", "t", "--format", r"%s\n").encode()
 
 
-def prunes():
+def released_service(version):
+    return Service(env=environment(PLACE, PATH=f"{built(version)}/tools"))
+
+
+def prunes(current):
+    """A released service writes the tier, so that the commands of its version can verify it."""
+    current.stop()
+    service = released_service(str(FIRST_TIERED))
     both_tiers("t", 200, 50)
+    service.stop()
+    current.start()
     topic("plain")
     before = stored()
     for version in (each for each in VERSIONS if int(each) >= FIRST):
@@ -62,7 +71,7 @@ def services(current):
         name = f"by-{version}"
         path = tiered(name)
         current.stop()
-        service = Service(env=environment(PLACE, PATH=f"{built(version)}/tools"))
+        service = released_service(version)
         offload(name, 10)
         equal(f"the service of version {version} uploads as the store's owner",
               os.readlink(f"/proc/{service.process.pid}/exe"),
@@ -74,7 +83,7 @@ def services(current):
 
 
 def main(service):
-    prunes()
+    prunes(service)
     services(service)
 
 

@@ -241,8 +241,8 @@ void kb_tier_index_build(struct kb_tier_index *index)
 }
 
 /*
- * A broker that was downgraded to 0.6.0 for a while has uploaded objects without a branch, and has
- * not changed its history. Those objects are newer than the history's last branch, and continue it.
+ * A service of 0.6.0, as after a downgrade, uploads objects without a branch, and does not change
+ * the history. Those objects are newer than the history's last branch, and continue it.
  */
 void kb_tier_index_follow(struct kb_tier_index *index)
 {

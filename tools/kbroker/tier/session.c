@@ -71,7 +71,6 @@ static struct kbroker_tier_report bare_report(const struct kb_session *s)
 		.partition = (uint32_t)s->folder.partition,
 		.leader_epoch = s->epoch,
 		.state = state_of(s),
-		.flags = s->branch.id ? KBROKER_TIER_HISTORY : 0,
 		.start = -1,
 		.bytes = s->index.bytes,
 	};
@@ -120,7 +119,7 @@ int kb_session_announce(struct kb_session *s, int64_t start, int64_t attach_end)
 
 	report.start = start;
 	report.end = attach_end;
-	report.flags |= attach_end ? KBROKER_TIER_ATTACH : 0;
+	report.flags = attach_end ? KBROKER_TIER_ATTACH : 0;
 	return send_report(s, &report);
 }
 
