@@ -41,7 +41,7 @@ void kbr_log_history_load(struct kbr_log *log)
 	    kbr_crc32c(0, file + KBR_HISTORY_HEAD, len - KBR_HISTORY_HEAD)) {
 		kbr_log_history_install(log, file, len - KBR_HISTORY_HEAD);
 	} else if (err != -ENOENT) {
-		pr_warn("%s: " KBR_HISTORY_FILE " is corrupt or unreadable (%d); rebuilding it\n",
+		pr_warn("%s: tier-history is corrupt or unreadable (%d); rebuilding it\n",
 			log->name, err ?: -EBADMSG);
 		kvfree(file);
 	}

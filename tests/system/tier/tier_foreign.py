@@ -3,12 +3,14 @@
 """The store has two histories of a log. A reader gets that of its broker, or else an error."""
 import os
 
-from backup_lib import PLACE
+from backup_lib import PLACE, ends_with
 from device_lib import DIR, kbroker
+from hold_lib import OFTEN
 from listener_client import Connection, listen
 from tap import equal
 from tier_client import CORRUPT_MESSAGE, fetched
 from tier_disks import OTHER, roll_back, run, snapshot, switch
+from tier_histories import runs
 from tier_lib import LOCATION, in_state, keep_local
 
 
@@ -61,6 +63,32 @@ def spanning_batch(common, _):
         original.fails_at("without its own objects it fails, and leaves no silent gap", 100, 200)
 
 
+def short_branch(common, _):
+    """The original's own objects follow those of a clone, which has stopped early."""
+    common.offload(100)
+    snapshot(OTHER)
+    original, clone = common.fork("original"), common.fork("clone")
+    # Each crash begins a new leader epoch.
+    kbroker("broker", "stop", "--crash")
+    kbroker("broker", "start", "--dir", DIR, "--config", OFTEN)
+    original.offload(50)
+    original.offload(50)
+    switch(OTHER)
+    kbroker("tier", "own", "--yes", "--discard")
+    clone.offload(20)
+    for _ in range(2):
+        switch(OTHER)
+        clone.offload(10)
+    switch(DIR)
+    in_state(common.name, "not-owner")
+    ends_with("the original does not give up the clone's records unasked", 1,
+              ("tier", "own", "--yes"), "only the store has offsets 100 to 139")
+    kbroker("backup", PLACE)
+    equal("and its backup has only its own records",
+          runs(kbroker("log", "dump", PLACE, "--topic", common.name,
+                       "--format", r"%s\n").encode().splitlines()), runs(original.records))
+
+
 def attached(first, _):
     first.offload(100)
     snapshot()
@@ -82,4 +110,4 @@ def attached(first, _):
     third.is_read("a broker that had attached the tier keeps reading what it attached")
 
 
-run(former_owner, spanning_batch, attached)
+run(former_owner, spanning_batch, short_branch, attached)

@@ -503,7 +503,8 @@ static void test_history(void)
 	size_t len;
 
 	make_folder(&m);
-	m.index.history_end = added.history_end = below(OFFSETS + 1);
+	added.history_end = below(OFFSETS + 1);
+	m.index.history_end = added.history_end;
 	for (int entries = below(8); entries > 0; entries--) {
 		uint64_t id = below(4) ? branch_id(1 + below(5)) : 0;
 

@@ -9,7 +9,7 @@
 #include "tier/index.h"
 
 /**
- * struct kb_tier_replica - what this node knows of a tiered partition
+ * struct kb_tier_replica - this node's replica of a tiered partition
  * @local_start: the first offset on its disk; -1 if it has no replica
  * @remote_end: the remote end
  * @start: the log start; -1 if it is unknown
