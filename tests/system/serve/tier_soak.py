@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Many times the disk's size passes through three nodes into MinIO, amid kills and outages.
 
-librdkafka reads it back during the faults, and Java's client and cat afterwards. The seed repeats
-the records and the order of the faults, though not their timing.
+librdkafka reads it back during the faults, and Java's client and cat afterwards. A second topic
+meets the rollbacks, clones and unclean elections of tier_forks.py, and so does a standalone broker.
+The seed repeats the records and the order of the faults, though not their timing.
 """
 import argparse
 import concurrent.futures
 import contextlib
 import os
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -22,8 +22,8 @@ from pathlib import Path
 from listener_client import Connection
 from minio_lib import MISSING, Minio
 from s3_lib import write_config
-from serve_lib import MIB, PATIENCE, UID, WORK, Broker, call, ends, run, spawn
-from tap import diag, equal, say, skip_all
+from serve_lib import MIB, PATIENCE, UID, WORK, run, spawn
+from tap import diag, equal, skip_all
 from tier_client import EARLIEST_LOCAL, list_offset
 from waits import wait_for
 
@@ -31,6 +31,7 @@ from waits import wait_for
 if sys.executable != "/usr/bin/python3":
     os.execv("/usr/bin/python3", ("/usr/bin/python3", "-B", *sys.argv))
 from confluent_kafka import Producer  # noqa: E402
+from tier_forks import Site, standalone  # noqa: E402
 
 CACHE = Path(os.environ["KB_CACHE"])
 PORTS = 9092, 9093, 9094
@@ -43,6 +44,7 @@ CREATE = f"""kbroker topic create t --partitions {PARTITIONS} --replication-fact
     --config remote.storage.enable=true --config retention.ms=-1 --config local.retention.ms=1000 \
     --config local.retention.bytes=1 --config segment.bytes={2 * MIB} \
     --config file.delete.delay.ms=0 --config min.insync.replicas=2"""
+SENDING = threading.Lock()
 KILL_SERVICES = """for process in /proc/[0-9]*; do
     mapfile -d '' words <$process/cmdline || continue
     [[ $words != *kbroker || ${words[*]} != *' tier run'* ]] || services+=(${process#/proc/})
@@ -63,6 +65,8 @@ class Ledger:
         self.count = len(self.places) - 1
         self.sent = self.acknowledged = self.checksum = self.local_start = 0
         self.mistakes = []
+        # No record is sent that begins after this share of the bytes.
+        self.share = 0
 
     def send(self, producer):
         head = b"%d %d " % (self.number, self.sent)
@@ -82,11 +86,18 @@ class Ledger:
     def may_send(self):
         """The replicas of all partitions together may take three eighths of the disk."""
         local = self.places[self.sent] - self.places[self.local_start]
-        return self.sent < self.count and local < options.disk * MIB // 8 // PARTITIONS and \
+        return self.places[self.sent] < self.share * self.places[-1] and \
+            local < options.disk * MIB // 8 // PARTITIONS and \
             self.places[self.sent] - self.places[self.acknowledged] < IN_FLIGHT
 
     def summary(self):
         return {"status": 0, "bytes": self.places[-1], "checksum": self.checksum}
+
+
+def allow(ledgers, share):
+    with SENDING:
+        for ledger in ledgers:
+            ledger.share = share
 
 
 def follow_local_starts(ledgers, done):
@@ -110,7 +121,9 @@ def produce(ledgers):
         return [ledger for ledger in ledgers if ledger.may_send()]
     while any(ledger.sent < ledger.count for ledger in ledgers):
         for ledger in wait_for(has_room, PATIENCE, 0.001):
-            ledger.send(producer)
+            with SENDING:
+                if ledger.may_send():
+                    ledger.send(producer)
     return producer.flush(PATIENCE)
 
 
@@ -145,14 +158,18 @@ def by_cat(ledger):
 class Faults:
     """Each fault lasts for some seconds, and ends before the next one begins."""
 
-    def __init__(self, minio):
-        self.minio, self.random = minio, random.Random(options.seed)
-        self.start()
+    KINDS = ("node_crashes", "node_stops", "node_is_cut_off", "store_is_killed",
+             "services_are_killed", "store_hangs", "power_is_cut", "node_rolls_back",
+             "cluster_rolls_back", "cluster_is_cloned", "election_is_unclean",
+             "standalone_rolls_back", "standalone_is_cloned")
 
-    def start(self):
-        self.broker = Broker("--data", "data", "--nodes", 3, "--disk-size", f"{options.disk}M",
-                             "--remote-storage", "s3://bucket/soak", "--s3-config", "s3.conf",
-                             "--config", "log.retention.check.interval.ms=100", "--no-web")
+    def __init__(self, minio, ledgers):
+        self.minio, self.ledgers, self.random = minio, ledgers, random.Random(options.seed)
+        self.alone = standalone(random.Random(f"{options.seed} alone"))
+        self.site = Site(random.Random(f"{options.seed} cluster"), "data", PORTS,
+                         f"{options.disk}M",
+                         ("--remote-storage", "s3://bucket/soak", "--s3-config", "s3.conf"),
+                         minio.directory / "bucket/soak")
 
     def lasts(self):
         time.sleep(self.random.uniform(1, 4))
@@ -160,9 +177,7 @@ class Faults:
     def node(self, *actions):
         number = self.random.randint(1, 3)
         for action in actions:
-            status, *said = call("--data", "data", "node", action, number)
-            if status:
-                raise RuntimeError(f"node {action} {number}: {''.join(said)}")
+            self.site.node(action, number)
             if action != "start":
                 self.lasts()
 
@@ -176,7 +191,7 @@ class Faults:
         self.node("cut", "start")
 
     def services_are_killed(self):
-        self.broker.sh(KILL_SERVICES)
+        self.site.broker.sh(KILL_SERVICES)
 
     def store_is_killed(self):
         self.minio.kill()
@@ -189,21 +204,46 @@ class Faults:
         self.minio.process.send_signal(signal.SIGCONT)
 
     def power_is_cut(self):
-        self.broker.crash()
-        log = (self.broker.data / "kernel.log").read_text(errors="replace")
-        say(not re.search(os.environ["KB_COMPLAINTS"], log), "the kernel has not complained", log)
-        self.start()
+        self.site.cut_power()
+        self.site.start()
+
+    def node_rolls_back(self):
+        self.site.node_rolls_back()
+
+    def cluster_rolls_back(self):
+        """The topic t gets no records meanwhile, so it must lose none."""
+        allow(self.ledgers, 0)
+        wait_for(lambda: all(each.acknowledged == each.sent for each in self.ledgers), PATIENCE)
+        self.site.rolls_back()
+
+    def cluster_is_cloned(self):
+        self.site.is_copied()
+
+    def election_is_unclean(self):
+        self.site.elects_uncleanly()
+
+    def befalls_standalone(self, fault):
+        self.alone.start()
+        self.alone.goes_on()
+        fault()
+        self.alone.stop()
+
+    def standalone_rolls_back(self):
+        self.befalls_standalone(self.alone.rolls_back)
+
+    def standalone_is_cloned(self):
+        self.befalls_standalone(self.alone.is_snapshotted)
 
     def plan(self):
-        faults = [self.node_crashes, self.node_stops, self.node_is_cut_off, self.store_is_killed,
-                  self.services_are_killed, self.store_hangs, self.power_is_cut] * options.faults
+        faults = [getattr(self, kind) for kind in options.only or self.KINDS] * options.faults
         self.random.shuffle(faults)
         return faults
 
 
-def soak(faults, pool):
+def soak(minio, pool):
     size, began = options.times * options.disk * MIB, time.monotonic()
     ledgers = [Ledger(number, size / PARTITIONS) for number in range(PARTITIONS)]
+    faults = Faults(minio, ledgers)
 
     def progress():
         return sum(ledger.places[ledger.acknowledged] for ledger in ledgers) / size
@@ -220,19 +260,23 @@ def soak(faults, pool):
               [ledger.summary() for ledger in ledgers])
         note(f"{who} has finished")
 
-    faults.broker.sh(CREATE)
+    faults.site.broker.sh(CREATE)
     done, plan, readers = threading.Event(), faults.plan(), []
     threading.Thread(target=follow_local_starts, args=(ledgers, done), daemon=True).start()
     writer = pool.submit(produce, ledgers)
     for number, fault in enumerate(plan, 1):
+        # The producer is held back, so that it has records left for each fault.
+        allow(ledgers, (number + 0.9) / (len(plan) + 1))
         wait_for(lambda: progress() >= number / (len(plan) + 1) or writer.done(), PATIENCE, 0.2)
         if writer.done() and writer.exception():
             break
         if number > len(plan) // 2 and not readers:
             readers = start_readers(by_librdkafka)
+        faults.site.goes_on()
         note(fault.__name__.replace("_", " "))
         fault()
-    equal(f"{size // MIB} MiB are acknowledged, each record at its offset",
+    allow(ledgers, 1)
+    equal(f"{size / MIB:.0f} MiB are acknowledged, each record at its offset",
           (writer.result(PATIENCE), [each for ledger in ledgers for each in ledger.mistakes[:3]]),
           (0, []))
     wait_for(lambda: all(ledger.local_start == ledger.count for ledger in ledgers), PATIENCE)
@@ -241,25 +285,27 @@ def soak(faults, pool):
     check("librdkafka", readers)
     check("Java's client", start_readers(by_java))
     check("cat", start_readers(by_cat))
-    with faults.broker:
-        ends("the store is whole", call("--data", "data", "tier", "verify", "--quick"), 0, "")
+    faults.site.is_whole()
+    faults.site.stop()
 
 
 def main():
     diag(f"--seed {options.seed}")
     with Minio(CACHE / "s3-servers/bin/minio", WORK / "minio") as minio:
         shutil.chown(write_config("s3.conf", minio.endpoint), UID)
-        soak(Faults(minio), concurrent.futures.ThreadPoolExecutor(PARTITIONS + 1))
+        soak(minio, concurrent.futures.ThreadPoolExecutor(PARTITIONS + 1))
 
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
 parser.add_argument("--disk", type=int, default=256, metavar="MIB",
                     help="the size of the disk that the nodes share (default: %(default)s)")
-parser.add_argument("--times", type=int, default=20, metavar="N",
+parser.add_argument("--times", type=float, default=20, metavar="N",
                     help="write N times that size (default: %(default)s)")
 parser.add_argument("--faults", type=int, default=2, choices=range(1, 1000), metavar="N",
                     help="cause each kind of fault N times (default: %(default)s)")
+parser.add_argument("--only", action="append", choices=Faults.KINDS, metavar="KIND",
+                    help="cause only these kinds of faults: %(choices)s")
 options = parser.parse_args()
 if not (CACHE / "s3-servers/bin/minio").exists():
     skip_all(MISSING)
