@@ -10,8 +10,8 @@
  * A job asks for as much as its reader takes at once. For a fast reader the jobs double in size,
  * and run one ahead. Half of the cache is for such answers, and for the many partitions of one
  * reader: further jobs wait until those have been read. The other half is for "urgent" jobs, whose
- * readers have nothing else to do. A slice keeps its chunk alive, but not in the cache, so whoever
- * holds a slice for long must account for kbr_tier_memory().
+ * readers have nothing else to do. A slice keeps its chunk alive, but not in the cache, so a caller
+ * that holds a slice for long must account for kbr_tier_memory().
  *
  * Only leaders read the store.
  */

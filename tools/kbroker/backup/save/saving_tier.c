@@ -129,8 +129,8 @@ static bool *find_overlaps(const struct kb_tier_index *index)
 	bool *overlaps = kb_alloc(index->count + 1);
 
 	for (size_t i = 1, longest = 0; i < index->count; i++) {
-		if (index->objects[i].first < index->objects[longest].end)
-			overlaps[i] = overlaps[longest] = true;
+		overlaps[i] = index->objects[i].first < index->objects[longest].end;
+		overlaps[longest] |= overlaps[i];
 		if (index->objects[i].end > index->objects[longest].end)
 			longest = i;
 	}

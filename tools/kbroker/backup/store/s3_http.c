@@ -385,7 +385,6 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 		return SET(CUSTOMREQUEST, a->request->method);
 	SET(UPLOAD, 1L);
 	SET(UPLOAD_BUFFERSIZE, 512L << 10);
-	SET(UPLOAD_BUFFERSIZE, 256L << 10);
 	SET(INFILESIZE_LARGE, (curl_off_t)a->request->len);
 	SET(READFUNCTION, on_read);
 	SET(READDATA, a);

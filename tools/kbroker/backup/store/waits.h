@@ -11,7 +11,7 @@
 /** kb_wait_begin() - this thread waits for a store until kb_wait_end(); such pairs can nest */
 void kb_wait_begin(void);
 void kb_wait_end(void);
-/** kb_wait_progress() - the store has done a part of the work, so this thread's wait begins again */
+/** kb_wait_progress() - the store has done a part of the work, so this thread waits afresh */
 void kb_wait_progress(void);
 /** kb_wait_longest_ms() - the age of the oldest wait of all threads, or 0 */
 int64_t kb_wait_longest_ms(void);
