@@ -16,6 +16,7 @@
 /* The room for a filler and a table */
 #define TAIL_BYTES	(KB_TIER_FILLER_LEN + KB_TIER_TABLE_MAX)
 #define BATCH_BYTES	(KBROKER_TIER_CHUNK_BYTES - TAIL_BYTES)
+#define SLICE_BYTES	((size_t)256 << 10)
 
 static int fail_device(int err, int64_t offset)
 {
@@ -77,6 +78,18 @@ static int take_batches(struct kb_tier_object *object, const uint8_t *data, size
 	return 0;
 }
 
+/* Producers can run between the slices. A batch that is larger than one is read by itself. */
+static ssize_t read_slice(struct kb_turn *turn, size_t used, int64_t goal)
+{
+	ssize_t n = -EMSGSIZE;
+
+	kb_breathe();
+	if (used + SLICE_BYTES < BATCH_BYTES)
+		n = kb_source_read(turn->device, &turn->buffer, used, used + SLICE_BYTES, goal);
+	return n == -EMSGSIZE ?
+	       kb_source_read(turn->device, &turn->buffer, used, BATCH_BYTES, goal) : n;
+}
+
 /* Reads from the object's first offset on. Returns 1 if it is full, 0, or a negative errno. */
 static int fill(struct kb_turn *turn, struct kb_tier_object *object)
 {
@@ -85,7 +98,7 @@ static int fill(struct kb_turn *turn, struct kb_tier_object *object)
 
 	object->end = object->first;
 	while (!n && object->end < goal) {
-		n = kb_source_read(turn->device, &turn->buffer, object->bytes, BATCH_BYTES, goal);
+		n = read_slice(turn, object->bytes, goal);
 		if (n > 0)
 			n = take_batches(object, turn->buffer.data, (size_t)n);
 		else if (!n)

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/waits.h"
 #include "host/loader.h"
@@ -212,6 +213,7 @@ static size_t on_read(char *buf, size_t size, size_t count, void *arg)
 	if (len)
 		memcpy(buf, (const char *)a->request->data + a->sent, len);
 	a->sent += len;
+	kb_breathe();
 	return len;
 }
 
@@ -384,7 +386,7 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	if (strcmp(a->request->method, "PUT"))
 		return SET(CUSTOMREQUEST, a->request->method);
 	SET(UPLOAD, 1L);
-	SET(UPLOAD_BUFFERSIZE, 512L << 10);
+	SET(UPLOAD_BUFFERSIZE, 256L << 10);
 	SET(INFILESIZE_LARGE, (curl_off_t)a->request->len);
 	SET(READFUNCTION, on_read);
 	SET(READDATA, a);
