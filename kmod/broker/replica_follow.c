@@ -499,6 +499,19 @@ static int kbr_replica_set_aside(struct kbr_partition *part, s64 from)
 	return 0;
 }
 
+/* An empty log without an epoch is copied again as a precaution, which is no sign of a loss. */
+static void kbr_replica_log_remote_cut(struct kbr_partition *part, s64 start)
+{
+	const char *broker = part->topic->broker->name, *topic = part->topic->name;
+
+	if (kbr_log_last_epoch(&part->log) < 0)
+		pr_info_ratelimited("%s: %s-%u: cannot compare the remote records below offset %lld; copying the leader's log\n",
+				    broker, topic, part->index, start);
+	else
+		pr_warn_ratelimited("%s: %s-%u: the leader lacks records below offset %lld that only the remote storage has; replacing them\n",
+				    broker, topic, part->index, start);
+}
+
 int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 			 const struct kbr_replica_diverging *diverging)
 {
@@ -522,8 +535,7 @@ int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 	if (err)
 		goto out;
 	if (cut.restart && cut.to < start && kbr_log_has_remote(&part->log))
-		pr_warn_ratelimited("%s: %s-%u: the leader lacks records below offset %lld that only the remote storage has, or cannot verify them; replacing them\n",
-				    broker->name, part->topic->name, part->index, start);
+		kbr_replica_log_remote_cut(part, start);
 	err = cut.restart ? kbr_replica_reset_log(part, cut.to) : kbr_replica_cut(part, &cut);
 	if (kbr_log_end(&part->log) <= part->replicas->set_aside)
 		part->replicas->set_aside = S64_MAX;

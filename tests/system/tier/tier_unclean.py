@@ -41,7 +41,8 @@ def takes_over(name, node, other):
 
 def has_logged(node, name):
     said = subprocess.check_output("dmesg", text=True)
-    say(re.search(rf"{node.name}: {name}-0: the leader lacks records .*\b1(49|50)\b", said),
+    cause = "(the leader lacks|cannot compare the remote) records"
+    say(re.search(rf"{node.name}: {name}-0: {cause} .*\b1(49|50)\b", said),
         "the kernel's log names the records that it has dropped",
         *(line for line in said.splitlines() if f"{name}-0" in line))
 
