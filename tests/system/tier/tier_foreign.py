@@ -2,16 +2,18 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The store has two histories of a log. A reader gets that of its broker, or else an error."""
 import os
+import pathlib
+import subprocess
 
 from backup_lib import PLACE, ends_with
 from device_lib import DIR, kbroker
 from hold_lib import OFTEN
 from listener_client import Connection, listen
 from tap import equal
-from tier_client import CORRUPT_MESSAGE, fetched
+from tier_client import CORRUPT_MESSAGE, cat, fetched
 from tier_disks import OTHER, roll_back, run, snapshot, switch
 from tier_histories import runs
-from tier_lib import LOCATION, in_state, keep_local
+from tier_lib import LOCATION, device, in_state, keep_local
 
 
 def replaced(common, count, per_batch):
@@ -89,6 +91,35 @@ def short_branch(common, _):
                        "--format", r"%s\n").encode().splitlines()), runs(original.records))
 
 
+def both_kept(first, _):
+    """The manual's steps keep what only the store has, and what only the disk has."""
+    name = first.name
+    kbroker("topic", "alter", name, "--partitions", "2")
+    first.offload(100)
+    snapshot()
+    second = first.fork("second")
+    first.offload(50)
+    roll_back()
+    second.write(70)
+    pathlib.Path(device(name, 1)).write_text("never uploaded\n")
+    ends_with("the refusal names the records of each side, in all partitions", 1,
+              ("tier", "own", "--yes"), f"store has offsets 100 to 149 of {name} partition 0",
+              f"log has its offsets 100 to 169 of {name} partition 0",
+              f"log has its offsets 0 to 0 of {name} partition 1", "ROLLBACKS")
+    saved = {partition: kbroker("consume", name, "--partition", partition, "--offset", offset,
+                                "--exit", "--json")
+             for partition, offset in (("0", "100"), ("1", "0"))}
+    kbroker("topic", "delete", name)
+    kbroker("tier", "attach", name)
+    kbroker("tier", "own", "--yes")
+    for partition, text in saved.items():
+        subprocess.run(("kbroker", "produce", name, "--partition", partition, "--input", "json"),
+                       input=text, text=True, check=True)
+    first.records += second.records[100:]
+    first.is_read("the steps of that section keep both")
+    equal("and the other partition's", cat(device(name, 1)), b"never uploaded\n")
+
+
 def attached(first, _):
     first.offload(100)
     snapshot()
@@ -110,4 +141,4 @@ def attached(first, _):
     third.is_read("a broker that had attached the tier keeps reading what it attached")
 
 
-run(former_owner, spanning_batch, short_branch, attached)
+run(former_owner, spanning_batch, short_branch, both_kept, attached)

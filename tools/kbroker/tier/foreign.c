@@ -132,15 +132,36 @@ static int64_t newest_end(const struct kb_tier_index *index)
 	return end;
 }
 
-static void compare(struct comparing *c, struct kb_tier_foreign *result)
+/* A store that lacks a log's records may be the wrong one, or may not be mounted. */
+static void warn_of_hole(const struct comparing *c)
+{
+	struct kb_tier_piece hole;
+
+	if (c->replica.start >= 0 &&
+	    kb_tier_index_hole(&c->index, c->replica.start, c->replica.local_start, &hole))
+		kb_warn("the store lacks offsets %" PRId64 " to %" PRId64 " of %s partition %"
+			PRId32, hole.first, hole.end - 1, c->topic->name, c->folder.partition);
+}
+
+/* Sets @own to the offsets that would be lost if the topic were deleted and attached again. */
+static void compare(struct comparing *c, struct kb_tier_foreign *result, struct kb_tier_piece *own)
 {
 	int64_t end = kb_tier_index_end(&c->index), first = end;
-	int err = end ? open_log(c) ?: find_fork(c, end, &first) : 0;
+	int err = open_log(c) ?: find_fork(c, end, &first);
 
 	if (!err && first == end && newest_end(&c->index) < end) {
-		end = newest_end(&c->index);
-		err = find_fork(c, end, &first);
+		int64_t newest = newest_end(&c->index), fork;
+
+		err = find_fork(c, newest, &fork);
+		if (fork < newest) {
+			first = fork;
+			end = newest;
+		}
 	}
+	*own = (struct kb_tier_piece) { MAX(first, c->at.log_start), c->at.log_end };
+	warn_of_hole(c);
+	if (!end)
+		return;
 	if (err)
 		kb_warn("cannot compare %s partition %" PRId32 " with the store: %s",
 			c->topic->name, c->folder.partition, kb_store_error());
@@ -148,11 +169,11 @@ static void compare(struct comparing *c, struct kb_tier_foreign *result)
 		kb_warn("only the store has offsets %" PRId64 " to %" PRId64 " of %s partition %"
 			PRId32, first, end - 1, c->topic->name, c->folder.partition);
 	result->unknown |= err != 0;
-	result->found |= !err && first < end;
+	result->found += !err && first < end;
 }
 
 static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic, int32_t partition,
-			   struct kb_tier_foreign *result)
+			   struct kb_tier_foreign *result, struct kb_tier_piece *own)
 {
 	struct comparing c = {
 		.topic = topic,
@@ -166,12 +187,35 @@ static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic,
 	ret = ret ? kb_tiers_refuse(ret) :
 	      kb_tier_replica_load(&tiers->nl, topic->name, partition, &c.replica);
 	if (ret == KB_OK)
-		compare(&c, result);
+		compare(&c, result, own);
 	if (c.device >= 0)
 		close(c.device);
 	free(c.buffer.data);
 	kb_tier_history_free(&c.replica.history);
 	kb_tier_index_free(&c.index);
+	return ret;
+}
+
+/* The remedy replaces the whole topic, so the user must know what each partition would lose. */
+static int check_topic(struct kb_tiers *tiers, struct kb_topic *topic,
+		       struct kb_tier_foreign *result)
+{
+	struct kb_tier_piece *own;
+	size_t before = result->found;
+	int32_t p;
+	int ret;
+
+	kb_config_list_free(&topic->configs);
+	ret = kb_topic_load_configs(&tiers->nl, topic);
+	own = kb_alloc((topic->partitions + 1) * sizeof(*own));
+	for (p = 0; p < topic->partitions && ret == KB_OK; p++)
+		ret = check_partition(tiers, topic, p, result, &own[p]);
+	for (p = 0; p < topic->partitions && result->found > before && !kb_opt_has("discard"); p++)
+		if (own[p].first < own[p].end)
+			kb_warn("only the log has its offsets %" PRId64 " to %" PRId64
+				" of %s partition %" PRId32, own[p].first, own[p].end - 1,
+				topic->name, p);
+	free(own);
 	return ret;
 }
 
@@ -181,16 +225,9 @@ int kb_tiers_find_foreign(struct kb_tiers *tiers, struct kb_tier_foreign *result
 	int ret = kb_topics_view_load(&tiers->nl, &topics);
 
 	ret = ret ? kb_tiers_refuse(ret) : KB_OK;
-	for (size_t i = 0; i < topics.live.count; i++) {
-		struct kb_topic *topic = &topics.live.list[i];
-
-		if (ret != KB_OK || !kb_tier_is_enabled(topic))
-			continue;
-		kb_config_list_free(&topic->configs);
-		ret = kb_topic_load_configs(&tiers->nl, topic);
-		for (int32_t p = 0; p < topic->partitions && ret == KB_OK; p++)
-			ret = check_partition(tiers, topic, p, result);
-	}
+	for (size_t i = 0; i < topics.live.count && ret == KB_OK; i++)
+		if (kb_tier_is_enabled(&topics.live.list[i]))
+			ret = check_topic(tiers, &topics.live.list[i], result);
 	kb_topics_view_free(&topics);
 	return ret;
 }

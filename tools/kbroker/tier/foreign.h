@@ -7,11 +7,11 @@
 
 /**
  * struct kb_tier_foreign - the result; zero it to start
- * @found: only the store has the newest records of a partition
+ * @found: the number of partitions whose newest records only the store has
  * @unknown: a partition cannot be compared
  */
 struct kb_tier_foreign {
-	bool found;
+	size_t found;
 	bool unknown;
 };
 

@@ -72,7 +72,8 @@ static int check_records(struct kb_tiers *tiers)
 			       "%s may have records that this broker lacks",
 			       tiers->store->location);
 	return kb_fail(EEXIST,
-		       "to keep them, delete those topics and run 'kbroker tier attach'; or add --discard",
+		       "to keep both with 'kbroker tier attach', see ROLLBACKS in kbroker-tier(8); "
+		       "--discard gives up the store's",
 		       "this broker's new records would replace those in %s", tiers->store->location);
 }
 
