@@ -1120,7 +1120,7 @@ int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *off
 int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 *found)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	s64 at = 0, max = -1, start;
+	s64 at = 0, max = -1, start, newest;
 	int idx, ret;
 
 	*offset = -1;
@@ -1133,7 +1133,9 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
 	} while (ret > 0);
 	/* Ask the store second, so that it covers the records that have just left the disk. */
 	start = kbr_log_start(&part->log);
-	if (!ret && kbr_log_is_remote(&part->log, start - 1))
+	newest = READ_ONCE(part->log.tier.newest.newest_ms);
+	if (!ret && kbr_log_is_remote(&part->log, start - 1) &&
+	    (READ_ONCE(part->log.tier.newest.end) <= start ? newest >= max : newest > max))
 		ret = kbr_tier_find_time(part, KBROKER_TIER_NEWEST, start, offset, found);
 	if (ret || max <= *found)
 		return ret;

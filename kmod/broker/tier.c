@@ -42,7 +42,7 @@ enum kbr_chunk_step { KBR_CHUNK_QUEUED, KBR_CHUNK_TAKEN, KBR_CHUNK_DONE };
  * @ref: held by the lists, and by each slice
  * @node: in the list of kbr_tier that belongs to @step
  * @sibling: in kbr_partition.chunks
- * @part: the partition; a reference on its topic
+ * @part: the partition; a reference on its topic. NULL in a slice's own copy, which @data follows
  * @step: enum kbr_chunk_step
  * @urgent: a reader has nothing else to read
  * @unread: it has records, and the last read did not reach their end (READ_ONCE)
@@ -89,9 +89,9 @@ static void kbr_chunk_release(struct kref *ref)
 {
 	struct kbr_chunk *chunk = container_of(ref, struct kbr_chunk, ref);
 
-	kvfree(chunk->data);
-	kbr_topic_put(chunk->part->topic);
-	kfree(chunk);
+	kvfree(chunk->part ? chunk->data : NULL);
+	kbr_topic_put(chunk->part ? chunk->part->topic : NULL);
+	kvfree(chunk);
 }
 
 /* This may sleep, like the last put of a topic. */
@@ -421,6 +421,22 @@ struct kvec kbr_tier_memory(const struct kbr_log_slice *slice)
 	const struct kbr_chunk *chunk = container_of(slice->file, struct kbr_chunk, file);
 
 	return (struct kvec) { chunk->data, chunk->len };
+}
+
+size_t kbr_tier_hold(struct kbr_log_slice *slice)
+{
+	struct kbr_chunk *chunk = container_of(slice->file, struct kbr_chunk, file), *copy;
+	size_t size = sizeof(*copy) + slice->len;
+
+	copy = size < chunk->len / 4 ? kvmalloc(size, GFP_KERNEL) : NULL;
+	if (!copy)
+		return chunk->len;
+	*copy = (struct kbr_chunk) { .file = chunk->file, .ref = KREF_INIT(1), .len = slice->len };
+	copy->data = memcpy((u8 *)copy + sizeof(*copy), chunk->data + slice->pos, slice->len);
+	kbr_chunk_close(slice->file);
+	slice->file = &copy->file;
+	slice->pos = 0;
+	return copy->len;
 }
 
 int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64 *offset,

@@ -11,7 +11,7 @@
  * and run one ahead. Half of the cache is for such answers, and for the many partitions of one
  * reader: further jobs wait until those have been read. The other half is for "urgent" jobs, whose
  * readers have nothing else to do. A slice keeps its chunk alive, but not in the cache, so a caller
- * that holds a slice for long must account for kbr_tier_memory().
+ * that holds a slice for long must call kbr_tier_hold().
  *
  * Only leaders read the store.
  */
@@ -78,6 +78,8 @@ int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64
 		       s64 *found);
 /** kbr_tier_memory() - the buffer that a @slice of kbr_tier_map() lies in, and keeps allocated */
 struct kvec kbr_tier_memory(const struct kbr_log_slice *slice);
+/** kbr_tier_hold() - move a @slice out of a much larger chunk; returns the bytes that it keeps */
+size_t kbr_tier_hold(struct kbr_log_slice *slice);
 /** kbr_tier_urge() - a reader that has got -EINPROGRESS for @offset has nothing else to read */
 void kbr_tier_urge(struct kbr_partition *part, s64 offset);
 /** kbr_tier_is_late() - has a job of @part waited so long that the store counts as failing? */

@@ -83,7 +83,7 @@ static int kbr_tier_check_part(struct kbr_partition *part)
 	return kbr_partition_opened(part) && kbr_replica_leads(part) ? 0 : -ESTALE;
 }
 
-static int kbr_tier_report_part(struct kbr_partition *part,
+static int kbr_tier_report_part(struct kbr_partition *part, struct kbroker_tier_age newest,
 				const struct kbroker_tier_report *report)
 {
 	struct kbr_log *log = &part->log;
@@ -94,6 +94,9 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 
 	if (!report->flags && report->end > kbr_partition_stable(part))
 		return -ERANGE;
+	/* This comes first, because the report lets records leave the disk. */
+	WRITE_ONCE(log->tier.newest.end, newest.end);
+	WRITE_ONCE(log->tier.newest.newest_ms, newest.newest_ms);
 	err = kbr_log_tier_report(log, report);
 	if (err)
 		return err;
@@ -110,8 +113,9 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 	return err;
 }
 
-int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report *report)
+int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report2 *sent)
 {
+	const struct kbroker_tier_report *report = &sent->report;
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	int idx, err;
@@ -123,7 +127,7 @@ int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report 
 	topic = kbr_topic_lookup_id(broker, report->topic_id);
 	part = topic ? kbr_topic_partition(topic, report->partition) : NULL;
 	idx = srcu_read_lock(&broker->io);
-	err = kbr_tier_check_part(part) ?: kbr_tier_report_part(part, report);
+	err = kbr_tier_check_part(part) ?: kbr_tier_report_part(part, sent->newest, report);
 	srcu_read_unlock(&broker->io, idx);
 	kbr_topic_put(topic);
 	return err;
@@ -169,15 +173,15 @@ static int kbr_tier_file_remember(struct kbr_broker *broker, const void __user *
 
 static long kbr_tier_file_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 {
-	struct kbroker_tier_report report;
+	struct kbroker_tier_report2 sent = {};
 
 	if (cmd == KBROKER_TIER_IOC_HISTORY)
 		return kbr_tier_file_remember(file->private_data, (void __user *)arg);
-	if (cmd != KBROKER_TIER_IOC_REPORT)
+	if (cmd != KBROKER_TIER_IOC_REPORT && cmd != KBROKER_TIER_IOC_REPORT2)
 		return -ENOTTY;
-	if (copy_from_user(&report, (void __user *)arg, sizeof(report)))
+	if (copy_from_user(&sent, (void __user *)arg, min_t(size_t, _IOC_SIZE(cmd), sizeof(sent))))
 		return -EFAULT;
-	return kbr_tier_report(file->private_data, &report);
+	return kbr_tier_report(file->private_data, &sent);
 }
 
 static void kbr_tier_close(struct kbr_broker *broker)

@@ -197,13 +197,13 @@ int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,
 	}
 	if (!req->slices_count || req->slices[req->slices_count - 1].topic != topic)
 		kbr_topic_get(topic);
+	req->slices_held += likely(slice->seg) ? 0 : kbr_tier_hold(slice);
 	req->slices[req->slices_count++] = (struct kbr_reply_slice) {
 		.at = req->reply.len,
 		.topic = topic,
 		.slice = *slice,
 	};
 	req->slices_bytes += slice->len;
-	req->slices_held += likely(slice->seg) ? 0 : kbr_tier_memory(slice).iov_len;
 	return 0;
 }
 

@@ -27,6 +27,7 @@ struct kbr_log;
  * @oldest_ms: see &struct kbroker_tier_report
  * @expired: see &struct kbroker_tier_report
  * @overdue: see &struct kbroker_tier_report
+ * @newest: see &struct kbroker_tier_report2; only a hint, which is written without the lock
  * @lost_start: first offset that the store lacks
  * @lost_end: end of that range, or 0
  */
@@ -41,7 +42,7 @@ struct kbr_log_tier {
 	u64 bytes;
 	s64 oldest_ms;
 	struct kbroker_tier_age expired;
-	struct kbroker_tier_age overdue;
+	struct kbroker_tier_age overdue, newest;
 	s64 lost_start;
 	s64 lost_end;
 };

@@ -123,7 +123,7 @@ static int kbr_tt_send(struct kbr_partition *part, struct kbroker_tier_report re
 	memcpy(report.topic_id, part->topic->id, sizeof(report.topic_id));
 	report.partition += part->index;
 	report.leader_epoch += kbr_partition_leader_epoch(part);
-	return kbr_tier_report(part->topic->broker, &report);
+	return kbr_tier_report(part->topic->broker, &(struct kbroker_tier_report2) { report });
 }
 
 #define kbr_tt_report(part, ...) kbr_tt_send(part, (struct kbroker_tier_report) { __VA_ARGS__ })
@@ -930,6 +930,7 @@ static s64 kbr_tt_newest(struct kbr_tt *tt, s64 offset, s64 timestamp)
 	s64 at, found;
 	u64 id;
 
+	WRITE_ONCE(tt->part->log.tier.newest.newest_ms, S64_MAX - 1);
 	KUNIT_ASSERT_EQ(tt->test, kbr_partition_find_latest_time(tt->part, &at, &found),
 			-EINPROGRESS);
 	id = kbr_tt_take(tt, KBROKER_TIER_NEWEST).id;
@@ -941,7 +942,11 @@ static s64 kbr_tt_newest(struct kbr_tt *tt, s64 offset, s64 timestamp)
 static void kbr_tt_test_newest(struct kunit *test)
 {
 	struct kbr_tt *tt = kbr_tt_begin_reading(test);
+	s64 at, found;
 
+	/* The disk answers until the store is known to have a larger timestamp. */
+	KUNIT_EXPECT_EQ(test, kbr_partition_find_latest_time(tt->part, &at, &found), 0);
+	KUNIT_EXPECT_GE(test, at, KBR_TT_LOCAL);
 	KUNIT_EXPECT_EQ(test, kbr_tt_newest(tt, 12, S64_MAX - 1), 12);
 	KUNIT_EXPECT_EQ(test, kbr_tt_search(tt, S64_MAX), -1);
 	kbr_tt_sleep(60000);

@@ -153,6 +153,19 @@ struct kbroker_tier_report {
  */
 #define KBROKER_TIER_IOC_REPORT	_IOW(KBROKER_IOC_MAGIC, 64, struct kbroker_tier_report)
 
+/**
+ * struct kbroker_tier_report2 - a report that spares the store most searches for the newest record
+ * @report: as above
+ * @newest: the first object that has the store's largest timestamp; zero if that is unknown
+ */
+struct kbroker_tier_report2 {
+	struct kbroker_tier_report report;
+	struct kbroker_tier_age newest;
+};
+
+/* As KBROKER_TIER_IOC_REPORT, which leaves @newest unknown. 0.6.0 fails with ENOTTY. */
+#define KBROKER_TIER_IOC_REPORT2	_IOW(KBROKER_IOC_MAGIC, 66, struct kbroker_tier_report2)
+
 #define KBROKER_TIER_HISTORY_MAX	32768
 
 /**

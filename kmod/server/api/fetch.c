@@ -111,7 +111,7 @@ struct kbr_fetch_state {
  * @producers_sum: bytes of all such snapshots
  * @left: bytes of records that still fit
  * @have: bytes counted towards the request's min_bytes
- * @missed: the first partition whose remote records have not arrived, or NULL
+ * @missed: the first partition that waits for remote records and is not late, else the last
  * @now: the response has something urgent, such as an error, and must be sent without waiting
  * @hints: the response names the current leader of a partition
  */
@@ -627,7 +627,8 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->watch = fp->told.hw;
 	/* Remote records are on their way. Any wake-up of the partition may bring them. */
 	if (unlikely(ret == -EINPROGRESS)) {
-		answer->missed = answer->missed ?: fp;
+		if (!answer->missed || kbr_tier_is_late(answer->missed->part))
+			answer->missed = fp;
 		fp->watch = -1;
 		fp->mark.size = 0;
 		ret = 0;

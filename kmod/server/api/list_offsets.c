@@ -182,8 +182,9 @@ static bool kbr_list_offsets_is_searching(struct kbr_partition *part, s64 timest
 	s64 start = kbr_log_start(&part->log), offset, found;
 
 	return kbr_log_is_remote(&part->log, start - 1) &&
-	       kbr_tier_find_time(part, timestamp < 0 ? KBROKER_TIER_NEWEST : timestamp, start,
-				  &offset, &found) == -EINPROGRESS;
+	       (timestamp < 0 ? kbr_partition_find_latest_time(part, &offset, &found) :
+		kbr_tier_find_time(part, timestamp, start, &offset, &found)) == -EINPROGRESS &&
+	       (timestamp >= 0 || kbr_tier_is_busy(part, KBROKER_TIER_TIME, KBROKER_TIER_NEWEST));
 }
 
 static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
@@ -215,6 +216,13 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		err = kbr_replica_check_leader(part);
 	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
 		kbr_list_offsets_sync(req, part);
+	if (!err && kbr_list_offsets_searches(timestamp)) {
+		err = xa_insert(&list->searched, part->minor, xa_mk_value(0), GFP_KERNEL);
+		if (err == -EBUSY)
+			err = -EPROTO;
+		else if (!err && kbr_unpack_turn_is_crowded())
+			err = -ETIMEDOUT;
+	}
 	if (!err && kbr_list_offsets_searches(timestamp) &&
 	    kbr_list_offsets_is_searching(part, timestamp))
 		kbr_list_offsets_await(req, &(struct kbr_awaited_sync) {
@@ -223,13 +231,6 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 	/* The request will wait for a disk sync and then build its response again, so skip the lookup now. */
 	if (!list_empty(&list->syncs))
 		return;
-	if (!err && kbr_list_offsets_searches(timestamp)) {
-		err = xa_insert(&list->searched, part->minor, xa_mk_value(0), GFP_KERNEL);
-		if (err == -EBUSY)
-			err = -EPROTO;
-		else if (!err && kbr_unpack_turn_is_crowded())
-			err = -ETIMEDOUT;
-	}
 	if (!err)
 		err = kbr_list_offsets_find(req, part, list->committed, timestamp, &found);
 	if (err)

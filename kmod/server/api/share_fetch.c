@@ -127,7 +127,9 @@ static int kbr_share_request_acquire(struct kbr_request *req, const struct kbr_s
 	int ret = st->err;
 
 	sr->wants = true;
-	if (!ret && (sr->records <= 0 || sr->bytes <= 0))
+	/* Remote records take memory. A later refusal would cost them a delivery attempt. */
+	if (!ret && (sr->records <= 0 || sr->bytes <= 0 ||
+		     (READ_ONCE(st->topic->config.log.tiered) && !kbr_conn_may_grow(req->conn))))
 		return 0;
 	*fetch = (struct kbr_share_fetch) {
 		.records_max = sr->records,
@@ -171,8 +173,7 @@ static bool kbr_share_reply_part(struct kbr_request *req, const struct kbr_sessi
 	kbr_share_reply_leader(req, st, sp->index, ret == -EREMOTE || ack_err == -EREMOTE);
 	if (sr->fetches) {
 		kbr_put_bytes_length(w, ret > 0 ? fetch.slice.len : 0);
-		if (ret > 0 && (kbr_request_add_slice(req, st->topic, &fetch.slice) ||
-				(req->slices_held && !kbr_conn_may_grow(req->conn))))
+		if (ret > 0 && kbr_request_add_slice(req, st->topic, &fetch.slice))
 			w->err = -ENOMEM;
 		kbr_put_count(w, count);
 	}

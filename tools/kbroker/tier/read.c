@@ -19,6 +19,8 @@
 
 /* Records count as lost only if the folder was listed so shortly before the job. */
 #define FRESH_MS	2000
+/* A search for the largest timestamp reads at most this many objects, and blocks of each. */
+#define NEWEST_TRIES	3
 
 /**
  * struct reading - a job in progress
@@ -360,7 +362,7 @@ static int take_newest(void *arg, const struct kbr_batch *batch, const struct kb
  */
 static int choose_newest(struct reading *r, int64_t *newest_ms, int64_t *offset)
 {
-	int64_t best_ms = -1, best = -1, at, ms;
+	int64_t best_ms = 0, best = -1, at, ms;
 	int err = 0;
 
 	pthread_mutex_lock(&r->session->lock);
@@ -380,22 +382,62 @@ static int choose_newest(struct reading *r, int64_t *newest_ms, int64_t *offset)
 	return err;
 }
 
+/* Takes the result @err of a read, and searches its batches from @offset on. */
+static int walk_newest(struct reading *r, int64_t offset, int err)
+{
+	err = settle(r, err);
+	if (err)
+		return err;
+	err = kb_batches_walk(r->buffer.data, r->len, offset, r->piece.end, take_newest, r);
+	if (!err)
+		return 0;
+	r->answer.first = offset;
+	r->answer.end = r->piece.end;
+	return err == -ENOMEM ? -EAGAIN : -EBADMSG;
+}
+
+/* Searches the piece from @offset on. Of its blocks, only the newest few are read. */
+static int search_piece(struct reading *r, int64_t offset)
+{
+	const struct kb_tier_piece piece = r->piece;
+	struct kb_tier_table table;
+	struct kb_tier_span span;
+	int err;
+
+	if (!r->object.branch.id || kb_tier_batch_bytes(&r->object) <= KB_TIER_BLOCK_BYTES)
+		return walk_newest(r, offset, read_whole(r));
+	err = read_table(r, &table);
+	if (err)
+		return settle(r, err);
+	span = kb_tier_table_span(&table, offset, piece.end, SIZE_MAX);
+	for (int n = 0; n < NEWEST_TRIES && !err; n++) {
+		size_t best = span.from;
+		int64_t ms;
+
+		for (size_t i = span.from; i < span.to; i++)
+			if (table.blocks[i].newest_ms > table.blocks[best].newest_ms)
+				best = i;
+		ms = table.blocks[best].newest_ms;
+		if (ms <= 0 || !is_newest(r, ms, best ? table.blocks[best - 1].end : offset))
+			break;
+		r->piece = piece;
+		err = read_blocks(r, &table, (struct kb_tier_span) { best, best + 1 });
+		err = walk_newest(r, offset, err);
+		table.blocks[best].newest_ms = 0;
+	}
+	return err;
+}
+
 /* An object's time may be that of a marker or of a deleted record, so this can read several. */
 static int search_newest(struct reading *r)
 {
 	int64_t newest_ms = INT64_MAX, offset = -1;
-	int ret;
+	int ret = 0;
 
 	r->answer.first = -1;
 	r->answer.timestamp = -1;
-	while (!(ret = choose_newest(r, &newest_ms, &offset) ?: settle(r, read_whole(r)))) {
-		ret = kb_batches_walk(r->buffer.data, r->len, offset, r->piece.end, take_newest, r);
-		if (ret) {
-			r->answer.first = offset;
-			r->answer.end = r->piece.end;
-			return ret == -ENOMEM ? -EAGAIN : -EBADMSG;
-		}
-	}
+	for (int n = 0; n < NEWEST_TRIES && !ret; n++)
+		ret = choose_newest(r, &newest_ms, &offset) ?: search_piece(r, offset);
 	return ret < 0 ? ret : 0;
 }
 

@@ -79,9 +79,26 @@ static struct kbroker_tier_report bare_report(const struct kb_session *s)
 	return report;
 }
 
+static struct kbroker_tier_age find_newest(const struct kb_session *s)
+{
+	const struct kb_tier_index *index = &s->index;
+	struct kbroker_tier_age newest = { 0 };
+
+	for (size_t i = kb_tier_index_seek(index, s->log.start); i < index->piece_count; i++) {
+		int64_t ms = index->objects[index->pieces[i].object].newest_ms;
+
+		if (ms > newest.newest_ms)
+			newest = (struct kbroker_tier_age) { index->pieces[i].end, ms };
+	}
+	return newest;
+}
+
 static int send_report(struct kb_session *s, const struct kbroker_tier_report *report)
 {
-	if (ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT, report))
+	struct kbroker_tier_report2 full = { *report, find_newest(s) };
+
+	if (ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT2, &full) &&
+	    (errno != ENOTTY || ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT, report)))
 		return -errno;
 	s->report = *report;
 	s->reported_ns = kb_mono_ns();
