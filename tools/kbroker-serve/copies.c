@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Copies of the host's files; see copies.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/file.h"
 #include "control.h"
 #include "copies.h"
 #include "kbroker.h"
+#include "shares.h"
 
 #define FILE_MAX (KS_BODY_MAX / 2)
 
@@ -18,6 +21,7 @@ static struct copy {
 	const char *inside;
 	void (*convert)(FILE *to, char *text);
 	struct stat sent;
+	bool may_lack;
 } *copies;
 static size_t count;
 
@@ -56,19 +60,37 @@ static char *converted(const struct copy *copy, char *text, size_t *size)
 	return converted(copy, NULL, size);
 }
 
-static bool send_if_changed(struct copy *copy)
+/* The guest could put a link to any file of the host, or a pipe, in place of a shared file. */
+static char *read_shared(const char *path, size_t *size)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	char *opened = kb_asprintf("/proc/self/fd/%d", fd), *real = realpath(opened, NULL);
+	char *data = NULL;
+	struct stat st;
+
+	if (real && ks_shares_have(real) && !fstat(fd, &st) && S_ISREG(st.st_mode))
+		data = kt_file_read(opened, FILE_MAX, size);
+	if (fd >= 0)
+		close(fd);
+	free(real);
+	free(opened);
+	return data;
+}
+
+static bool send_if_changed(struct copy *copy, bool guest_runs)
 {
 	struct stat st = { 0 };
 	size_t size;
 	char *data;
 
-	if (stat(copy->path, &st) && !copy->convert)
+	if (stat(copy->path, &st) && !copy->may_lack)
 		return false;
 	if (st.st_ino == copy->sent.st_ino && st.st_size == copy->sent.st_size &&
 	    !memcmp(&st.st_ctim, &copy->sent.st_ctim, sizeof(st.st_ctim)))
 		return true;
-	data = kt_file_read(copy->path, FILE_MAX, &size);
-	if (copy->convert)
+	data = guest_runs && ks_shares_have(copy->path) ? read_shared(copy->path, &size) :
+	       kt_file_read(copy->path, FILE_MAX, &size);
+	if (copy->convert && (data || copy->may_lack))
 		data = converted(copy, data, &size);
 	if (!data)
 		return false;
@@ -84,22 +106,33 @@ static void remember(const struct copy *copy)
 	copies[count++] = *copy;
 }
 
-static bool add(const char *path, const char *inside)
+static bool add_converted(const char *path, const char *inside,
+			  void (*convert)(FILE *to, char *text))
 {
-	struct copy copy = { path, inside };
+	struct copy copy = { .inside = inside, .convert = convert };
+	char *pinned;
 
 	for (size_t i = 0; i < count; i++)
 		if (!strcmp(copies[i].inside, inside))
 			return true;
-	if (!send_if_changed(&copy))
+	pinned = ks_shares_pin(path);
+	copy.path = pinned;
+	if (!send_if_changed(&copy, false)) {
+		free(pinned);
 		return false;
+	}
 	remember(&copy);
 	return true;
 }
 
+static bool add(const char *path, const char *inside)
+{
+	return add_converted(path, inside, NULL);
+}
+
 int ks_copies_add_at(const char *path, const char *inside)
 {
-	if (!add(kb_full_path(path), inside))
+	if (!add(path, inside))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
 	return KB_OK;
 }
@@ -109,6 +142,39 @@ int ks_copies_add(const char *path, bool secret, const char **inside)
 	/* A renewal may lead a link elsewhere, so the path is not resolved. */
 	*inside = kb_asprintf("%s%s", secret ? KS_COPIES : "/run/public", kb_full_path(path));
 	return ks_copies_add_at(path, *inside);
+}
+
+/* The guest may have chosen the file, so nothing but its certificates is passed on. */
+static void put_certificates(FILE *to, char *text)
+{
+	bool is_within = false;
+	char *line;
+
+	while ((line = strsep(&text, "\n"))) {
+		const char *begin = strstr(line, "-----BEGIN ");
+
+		if (begin)
+			is_within = strstr(begin, " CERTIFICATE-----");
+		if (is_within)
+			fprintf(to, "%s\n", begin ?: line);
+		if (strstr(line, "-----END "))
+			is_within = false;
+	}
+}
+
+int ks_copies_add_authorities(const char *path, const char **inside)
+{
+	*inside = kb_asprintf("/run/public%s", kb_full_path(path));
+	if (!add_converted(path, *inside, put_certificates))
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	return KB_OK;
+}
+
+char *ks_copies_read_authorities(const char *path, size_t *size)
+{
+	char *text = kt_file_read(path, FILE_MAX, size);
+
+	return text ? converted(&(struct copy){ .convert = put_certificates }, text, size) : NULL;
 }
 
 /* Distributions keep their authorities at these paths, and the guest's libraries at one of them. */
@@ -136,9 +202,9 @@ void ks_copies_add_system(bool outbound)
 void ks_copies_convert(const char *path, const char *inside, void (*convert)(FILE *to, char *text))
 {
 	/* No file has this size, so even a missing one counts as changed. */
-	struct copy copy = { path, inside, convert, { .st_size = -1 } };
+	struct copy copy = { path, inside, convert, { .st_size = -1 }, .may_lack = true };
 
-	send_if_changed(&copy);
+	send_if_changed(&copy, false);
 	remember(&copy);
 }
 
@@ -146,6 +212,6 @@ void ks_copies_refresh(void)
 {
 	/* A pipe can be read only once. */
 	for (size_t i = 0; i < count; i++)
-		if (copies[i].convert || S_ISREG(copies[i].sent.st_mode))
-			send_if_changed(&copies[i]);
+		if (copies[i].may_lack || S_ISREG(copies[i].sent.st_mode))
+			send_if_changed(&copies[i], true);
 }

@@ -12,6 +12,10 @@
 int ks_copies_add(const char *path, bool secret, const char **inside);
 /** ks_copies_add_at() - queue a copy of a file under the path @inside */
 int ks_copies_add_at(const char *path, const char *inside);
+/** ks_copies_add_authorities() - ks_copies_add() for only the certificates of a PEM file */
+int ks_copies_add_authorities(const char *path, const char **inside);
+/** ks_copies_read_authorities() - allocate those certificates, or return NULL and set errno */
+char *ks_copies_read_authorities(const char *path, size_t *size);
 /** ks_copies_frame() - make the KS_FILE that puts @data at the path @inside */
 struct ks_frame ks_copies_frame(const char *inside, const char *data, size_t size);
 /** ks_copies_queue() - queue a file that the host does not have */

@@ -26,7 +26,7 @@
  * @words: the same, with the paths of the guest
  * @command: the command
  * @bucket: the last of the paths that is in S3, or NULL
- * @s3_config: the host's file of --s3-config, if the guest cannot read it
+ * @s3_config: the host's file of --s3-config, if it is outside of the shares
  */
 struct line {
 	char **typed;
@@ -100,7 +100,8 @@ static int take_options(struct line *line)
 		if (!opt->arg || !strcmp(opt->name, "daemon-dir") || !strcmp(opt->name, "mount"))
 			continue;
 		value = strcmp(opt->name, "s3-config") ? NULL : kb_opt_get(opt->name);
-		if (value && !access(ks_expand_home(value), F_OK) && !ks_path_is_reached(value)) {
+		if (value && !access(ks_expand_home(value), F_OK) &&
+		    !ks_path_is_shared(ks_expand_home(value)) && !ks_path_is_reached(value)) {
 			line->s3_config = ks_expand_home(value);
 			continue;
 		}
@@ -228,7 +229,7 @@ static bool needs_host(const struct line *line, const char *url, const char *fil
 static int add_authorities(struct line *line, const char *path, const char *inside)
 {
 	size_t size;
-	char *data = kt_file_read(path, KS_BODY_MAX / 2, &size);
+	char *data = ks_copies_read_authorities(path, &size);
 
 	if (!data)
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
@@ -254,6 +255,10 @@ static int add_keys(struct line *line)
 		return kb_fail(errno, NULL, "cannot get random bytes: %s", strerror(errno));
 	inside = kb_asprintf(KS_COPIES "/s3-%" PRIx64 ".conf", id);
 	ret = ks_keys_read(url, file, ks_path_is_shared, &conf);
+	/* The guest may have changed the file since the probe. */
+	if (ret == KB_OK && conf.has_shared)
+		ret = kb_fail(EPERM, "keep all of the settings outside of --share, or all inside",
+			      "the host takes no settings of S3 that the broker can change");
 	if (ret == KB_OK && conf.ca_bundle) {
 		authorities = kb_asprintf("%s" KS_AUTHORITIES, inside);
 		ret = add_authorities(line, conf.ca_bundle, authorities);

@@ -40,24 +40,16 @@ static const char *path_option(const char *name, const char *variable)
 
 /* ---- a bucket ---- */
 
-static char **shares;
-
-static bool is_shared(const char *path)
-{
-	return ks_shares_reach(shares, false, path);
-}
-
-static int queue_bucket(struct ks_plan *plan, const char *file)
+static int queue_bucket(const char *file)
 {
 	const char *authorities = NULL;
 	struct kb_s3_config conf;
 	struct ks_frame first;
 	int ret;
 
-	shares = plan->shares;
-	ret = ks_keys_read(place, file, is_shared, &conf);
+	ret = ks_keys_read(place, file, ks_shares_have, &conf);
 	if (ret == KB_OK && conf.ca_bundle)
-		ret = ks_copies_add(conf.ca_bundle, false, &authorities);
+		ret = ks_copies_add_authorities(conf.ca_bundle, &authorities);
 	ret = ret ?: ks_keys_start(&conf, KS_S3_CONFIG, authorities, &first);
 	if (ret == KB_OK)
 		ks_control_queue(&first);
@@ -147,7 +139,7 @@ int ks_remote_read(struct ks_plan *plan)
 	if (!ks_path_is_s3(place))
 		return KB_OK;
 	plan->outbound = true;
-	return queue_bucket(plan, path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
+	return queue_bucket(path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
 }
 
 /* A snapshot of the host's file system has another device, or is used in another boot. */

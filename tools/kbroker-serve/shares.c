@@ -12,6 +12,9 @@
 #define MARK_AT		0x6b627368
 #define LINKS_MAX	40
 
+static char **own;
+static size_t own_count;
+
 void ks_shares_mark(const char *dir)
 {
 	struct flock mark = { .l_type = F_RDLCK, .l_start = MARK_AT, .l_len = 1 };
@@ -19,6 +22,9 @@ void ks_shares_mark(const char *dir)
 
 	if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &mark))
 		close(fd);
+	own = kb_realloc(own, (own_count + 2) * sizeof(*own));
+	own[own_count++] = kb_strdup(dir);
+	own[own_count] = NULL;
 }
 
 static bool is_share(char **shares, bool marked, const char *dir)
@@ -78,4 +84,40 @@ bool ks_shares_reach(char **shares, bool marked, const char *path)
 	free(full);
 	free(cwd);
 	return reached;
+}
+
+bool ks_shares_have(const char *path)
+{
+	return own && ks_shares_reach(own, false, path);
+}
+
+/* Returns the full @path with its first link replaced by the target, or NULL if it has none. */
+static char *follow_link(const char *path)
+{
+	char target[PATH_MAX];
+
+	for (const char *at = path; *at; at += 1 + strcspn(at + 1, "/")) {
+		const char *rest = at + 1 + strcspn(at + 1, "/");
+		char *part = kb_asprintf("%.*s", (int)(rest - path), path);
+		ssize_t size = readlink(part, target, sizeof(target));
+
+		free(part);
+		if (size > 0)
+			return kb_asprintf("%.*s%.*s%s", *target == '/' ? 0 : (int)(at + 1 - path),
+					   path, (int)size, target, rest);
+	}
+	return NULL;
+}
+
+char *ks_shares_pin(const char *path)
+{
+	char *at = kb_full_path(path);
+
+	for (int links = 0; at && ks_shares_have(at); links++) {
+		char *next = links < LINKS_MAX ? follow_link(at) : NULL;
+
+		free(at);
+		at = next;
+	}
+	return at ?: kb_full_path(path);
 }

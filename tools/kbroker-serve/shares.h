@@ -14,5 +14,9 @@ void ks_shares_mark(const char *dir);
  * @path: a file, which need not exist
  */
 bool ks_shares_reach(char **shares, bool marked, const char *path);
+/** ks_shares_have() - ks_shares_reach() for the directories that this process has marked */
+bool ks_shares_have(const char *path);
+/** ks_shares_pin() - allocate the full @path, or the path outside to which its shared links lead */
+char *ks_shares_pin(const char *path);
 
 #endif /* KBROKER_SERVE_SHARES_H */

@@ -6,7 +6,7 @@ import shutil
 from s3_lib import MISSING, Server, find_rclone, write_config
 from s3_roles import ROLE, Gate, Issuer, printed_key
 from serve_lib import HOME, PATIENCE, UID, WORK, Broker, call, directory, ends, run, write
-from tap import say, skip
+from tap import equal, say, skip
 from waits import comes_true
 
 OPTIONS = ("--config", "log.retention.check.interval.ms=100", "-d", "data",
@@ -125,14 +125,83 @@ def shared_file(gate):
     say(not (HOME / "ran").exists(), "none of these programs has run")
 
 
+def guest_chooses_no_file(gate):
+    def listed(config):
+        return inside("backup", "list", "s3://bucket/backups", "--s3-config", config)
+
+    mine = HOME / "mine"
+    gate.valid = {"one", "private"}
+    shutil.chown(write_config("private.conf", gate.endpoint, session_token="private"), UID)
+    shutil.chown(write_config("mine/plain.conf", gate.endpoint, session_token="one"), UID)
+    write("mine/ca.conf", (mine / "plain.conf").read_text() + f"ca_bundle = {HOME}/both.pem\n")
+    write("both.pem", f"private text\n{pem('CERTIFICATE')}{pem('PRIVATE KEY')}")
+    with Broker(*OPTIONS, "--share", "mine", "--s3-config", "mine/ca.conf") as broker:
+        equal("the guest gets only the certificates of a ca_bundle",
+              broker.sh(f"cat /run/public{HOME}/both.pem"), pem("CERTIFICATE"))
+        broker.sh(f"ln -s {HOME}/private.conf {mine}/left.conf")
+        ends("a command follows no link out of a share", listed("mine/left.conf"), 1,
+             "cannot reach")
+        broker.sh(f"umount -l {mine}")
+        ends("nor does the host read a share that the guest hides", listed("mine/plain.conf"), 1,
+             "cannot reach")
+    say(all(each.headers["x-amz-security-token"] != "private" for each in gate.requests),
+        "the key behind the link was never used")
+    ends("a start follows no such link either",
+         call("-d", "other", "--remote-storage", "s3://bucket/other", "--share", "mine",
+              "--s3-config", "mine/left.conf", "--", "true"), 1, "leads out of")
+
+
+def copies():
+    def renews(name, text):
+        write("authorities", text)
+        comes_true(lambda: broker.sh(f"cat {authorities}") in (text, "private text"), PATIENCE, 0.2)
+        equal(name, broker.sh(f"cat {authorities}"), text)
+
+    # The launcher looks at its files in this order.
+    key, authorities = "/run/host/remote-storage.key", "/etc/ssl/certs/ca-certificates.crt"
+    write("mine/tier.key", "k" * 64)
+    write("private", "private text")
+    write("authorities", "first")
+    (HOME / "mine/authorities").symlink_to("../authorities")
+    with Broker("-d", "copies", "--share", "mine", "--outbound", "--remote-storage", "store",
+                "--key-file", "mine/tier.key", env={"SSL_CERT_FILE": "mine/authorities"}) as broker:
+        broker.sh(f"cd {HOME}/mine; ln -sf ../private tier.key")
+        renews("a copy follows the file behind a link of the start", "second")
+        broker.sh(f"cd {HOME}/mine; ln -sf ../private authorities")
+        renews("even after the guest has changed that link", "third")
+        equal("and no copy follows the guest's link", broker.sh(f"cat {key}"), "k" * 64)
+
+
+def guest_chooses_no_program(gate):
+    def listed(command, **more):
+        with_program(gate, command, "program.conf")
+        return call("-d", HOME / "data", "backup", "list", "s3://bucket/backups", "--s3-config",
+                    HOME / "program.conf", **more)
+
+    gate.valid = {"five"}
+    write("key", printed_key("five"))
+    with Broker("-d", "data", "--outbound", "--share", "mine"):
+        for word in "mine/missing", f"--config={HOME}/mine/missing", "mine":
+            ends(f"a program cannot have the argument {word.replace(str(HOME), '~')}",
+                 listed(f"true {word}"), 1, SHARED)
+        ends("a program works from a shared directory, and with a slash in a name",
+             listed(f"sh -c 'pwd -P >{HOME}/where; cat {HOME}/key' {ROLE}", cwd="mine"), 0, "")
+        equal("but does not run there", (HOME / "where").read_text(), "/\n")
+
+
+def pem(label):
+    return f"-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n"
+
+
 def main():
     if not find_rclone():
         skip("a store in S3", MISSING)
         return
     (WORK / "s3/bucket").mkdir(parents=True)
     with Server(str(WORK / "s3")) as server, Gate(server) as gate:
-        for part in the_tier, roles, shared_file:
+        for part in the_tier, roles, shared_file, guest_chooses_no_file, guest_chooses_no_program:
             part(gate)
+    copies()
 
 
 run(main)

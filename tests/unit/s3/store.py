@@ -104,6 +104,8 @@ def settings():
         ("so does any unknown name", f"{keys}server_side_encryption = AES256\n", "line 3 .* no such setting", 0),
         ("an empty endpoint does not mean Amazon", f"{keys}endpoint_url =\n", "line 3: the endpoint is empty", 1),
         ("http to another machine gets a warning", f"{keys}endpoint = http://s3.example\n", "does not use TLS", 0),
+        ("so does http to its STS", "endpoint_url_sts = http://sts.example\nrole_arn = r\n"
+         f"web_identity_token_file = {top}/none\n", "sts.example does not use TLS", 0),
         ("but not to this one", f"{keys}endpoint = http://[::1]:9000\n", r"\A\Z", 0),
     ):
         refused(name, run("--s3-config", file(text), "s3://b", "config"), pattern, status)

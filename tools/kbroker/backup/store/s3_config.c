@@ -290,8 +290,11 @@ static ssize_t load(struct search *s, const char *path, char *text, struct stat 
 	s->conf->has_pipe |= isatty(fd);
 	s->conf->has_shared |= kb_s3_is_shared && kb_s3_is_shared(path);
 	n = fstat(fd, st) ? -1 : 1;
-	if (s->quiet && (isatty(fd) || (kb_s3_is_shared && has_left_share(path, fd)))) {
+	if (s->quiet && isatty(fd)) {
 		errno = EPERM;
+		n = -1;
+	} else if (kb_s3_is_shared && has_left_share(path, fd)) {
+		errno = EXDEV;
 		n = -1;
 	}
 	while (n > 0 && len <= FILE_BYTES_MAX) {
@@ -317,6 +320,10 @@ static int read_file(struct search *s, const char *path, bool own)
 		ret = kb_fail(EFBIG, NULL, "%s has more than 1 MiB: it is not a file with the settings of S3", path);
 	else if (len >= 0)
 		ret = read_text(s, text, kt_text_decode(text, (size_t)len, 2 * FILE_BYTES_MAX), own, &r);
+	else if (len == -EXDEV)
+		ret = kb_fail(EPERM, "name the file itself, or copy it",
+			      "%s leads out of a shared directory, by a link that %s", path,
+			      "the broker can change");
 	else if (own || (len != -ENOENT && len != -ENOTDIR && len != -EACCES))
 		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
 	if (ret == KB_OK && !s->quiet && one.text[SECRET] &&
@@ -512,6 +519,15 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf, bool
 	return KB_OK;
 }
 
+static void check_sts(const char *url)
+{
+	struct kb_s3_server s;
+
+	if (kb_s3_endpoint_parse(url, &s) && !s.tls && !s.loopback && !is_on_host(&s))
+		kb_warn("%s does not use TLS: others on the network can read the token and the key",
+			url);
+}
+
 unsigned int kb_s3_attempts_default = 10;
 
 static int take_values(struct values *v, struct kb_s3_config *conf, bool quiet)
@@ -525,6 +541,8 @@ static int take_values(struct values *v, struct kb_s3_config *conf, bool quiet)
 	    v->own[role])
 		kb_warn("%s in %s is ignored, because there is an access key in %s",
 			kb_s3_setting_name(role), v->origin[role], conf->source.place);
+	if (ret == KB_OK && !quiet && conf->source.kind == KB_S3_IDENTITY)
+		check_sts(conf->source.url);
 	if (ret == KB_OK && (!conf->region[0] || strlen(conf->region) > 32 ||
 			     !consists_of(conf->region, NAME_CHARACTERS)))
 		ret = kb_s3_wrong(v, REGION, "must be a name like eu-central-1");

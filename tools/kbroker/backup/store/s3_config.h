@@ -97,6 +97,12 @@ extern unsigned int kb_s3_attempts_default;
  */
 extern bool (*kb_s3_is_shared)(const char *path);
 
+/* credential_process then runs in "/", because a program can load code from its directory. */
+static inline bool kb_s3_directory_is_shared(void)
+{
+	return kb_s3_is_shared && kb_s3_is_shared("file");
+}
+
 /**
  * kb_s3_config_read() - find the settings; this contacts no server
  * @url: s3://BUCKET/PREFIX

@@ -19,14 +19,14 @@
 #define CANNOT_RUN	126
 #define NOT_FOUND	127
 
-static void execute(char **words, int output, pid_t parent)
+static void execute(char **words, int output, pid_t parent, bool in_root)
 {
 	int null = open("/dev/null", O_RDWR);
 	sigset_t none;
 
 	if (setsid() < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent ||
 	    dup2(output, STDOUT_FILENO) < 0 || dup2(null, STDIN_FILENO) < 0 ||
-	    dup2(null, STDERR_FILENO) < 0)
+	    dup2(null, STDERR_FILENO) < 0 || (in_root && chdir("/")))
 		_exit(CANNOT_RUN);
 	closefrom(STDERR_FILENO + 1);
 	for (int number = 1; number < NSIG; number++)
@@ -88,12 +88,13 @@ static int judge(const struct kb_s3_issue *issue, bool ended, int status, struct
 int kb_s3_issue_by_process(struct kb_s3_issue *issue, struct kb_s3_key *key)
 {
 	char **words = kb_s3_command_split(issue->source->command);
+	bool in_root = kb_s3_directory_is_shared();
 	int fds[2] = { -1, -1 }, status = 0, err;
 	pid_t parent = getpid(), pid = pipe2(fds, O_CLOEXEC) ? -1 : fork();
 	bool ended;
 
 	if (!pid)
-		execute(words, fds[1], parent);
+		execute(words, fds[1], parent, in_root);
 	err = errno;
 	free(words);
 	close(fds[1]);

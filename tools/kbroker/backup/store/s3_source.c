@@ -62,6 +62,16 @@ static bool is_shared(const char *path)
 	return kb_s3_is_shared && path && kb_s3_is_shared(path);
 }
 
+/* Any word may be a path for the program, also that of a directory or of a future file. */
+static bool names_shared(const char *word)
+{
+	char *path = kb_asprintf("%s%s/file", kb_s3_directory_is_shared() ? "/" : "", word);
+	bool shared = *word && is_shared(path);
+
+	free(path);
+	return shared;
+}
+
 /* A search that passes a shared directory could find the program there. */
 static bool may_find_shared(const char *program)
 {
@@ -72,7 +82,7 @@ static bool may_find_shared(const char *program)
 		int len = (int)strcspn(dirs, ":");
 		char *path = kb_asprintf("%.*s/%s", len ?: 1, len ? dirs : ".", program);
 
-		shared = is_shared(path);
+		shared = is_shared(path) || names_shared(path);
 		found = !access(path, X_OK);
 		free(path);
 		dirs += len + !!dirs[len];
@@ -87,9 +97,13 @@ static int take_process(const struct values *v, struct kb_s3_source *source)
 
 	if (!words)
 		return kb_s3_wrong(v, PROCESS, "has no command, or a quote that is not closed");
-	shared = strchr(words[0], '/') ? is_shared(words[0]) : may_find_shared(words[0]);
-	for (char **word = words + 1; *word; word++)
-		shared |= !access(*word, F_OK) && is_shared(*word);
+	shared = strchr(words[0], '/') ? is_shared(words[0]) || names_shared(words[0]) :
+		 may_find_shared(words[0]);
+	for (char **word = words + 1; *word; word++) {
+		shared |= names_shared(*word);
+		for (const char *at = *word; (at = strchr(at, '='));)
+			shared |= names_shared(++at);
+	}
 	free(words);
 	source->command = kb_strdup(v->text[PROCESS]);
 	return shared ? kb_s3_wrong(v, PROCESS, SHARED_RULE) : KB_OK;
@@ -171,7 +185,8 @@ static int take_role(const struct values *v, enum setting role, struct kb_s3_con
 	ret = role == PROCESS ? take_process(v, source) :
 	      role == IDENTITY_FILE ? take_identity(v, conf->region, source) :
 	      take_container(v, role, source);
-	if (ret == KB_OK && (conf->has_shared || is_shared(source->token_file)))
+	if (ret == KB_OK && (conf->has_shared || is_shared(source->token_file) ||
+			     (role != PROCESS && is_shared(v->text[CA_BUNDLE]))))
 		return kb_s3_wrong(v, role, SHARED_RULE);
 	return ret;
 }
