@@ -228,7 +228,7 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		kbr_list_offsets_await(req, &(struct kbr_awaited_sync) {
 			.part = part, .last = -1, .timestamp = timestamp,
 		});
-	/* The request will wait for a disk sync and then build its response again, so skip the lookup now. */
+	/* The request builds its response again after a disk sync, so skip the lookup now. */
 	if (!list_empty(&list->syncs))
 		return;
 	if (!err)

@@ -20,8 +20,8 @@
 #include "common/text.h"
 #include "host/loader.h"
 
-#define FORM			"Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s" \
-				"&RoleSessionName=%s&WebIdentityToken=%s"
+#define FORM			"Action=AssumeRoleWithWebIdentity&Version=2011-06-15" \
+				"&RoleArn=%s&RoleSessionName=%s&WebIdentityToken=%s"
 #define TOKEN_BYTES_MAX		(64 << 10)
 /* A message that shares this many bytes with a token is not shown. */
 #define QUOTE_BYTES		12
