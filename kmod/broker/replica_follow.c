@@ -62,7 +62,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 		position->cleaned = kbr_replica_cleaned(part);
 		position->history = -1;
 		if (unlikely(READ_ONCE(part->log.tier.active)) && kbr_partition_keeps_history(part))
-			position->history = READ_ONCE(part->log.history.sum);
+			position->history = READ_ONCE(part->log.tier.history_sum);
 	}
 	srcu_read_unlock(&broker->io, idx);
 	return err == -ESTALE ? -EREMOTE : err;
@@ -107,7 +107,7 @@ static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_e
  */
 static int kbr_replica_follow_history(struct kbr_log *log, const struct kbr_fetched_part *fetched)
 {
-	if (!fetched->history.at || fetched->history_sum == READ_ONCE(log->history.sum) ||
+	if (!fetched->history.at || fetched->history_sum == READ_ONCE(log->tier.history_sum) ||
 	    max(fetched->start, fetched->remote_end) < kbr_log_start(log))
 		return 0;
 	if (kbr_crc32c(0, fetched->history.at, fetched->history.len) != fetched->history_sum)

@@ -60,7 +60,6 @@ int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	 */
 	data_race(memset(log, 0, sizeof(*log)));
 	mutex_init(&log->lock);
-	mutex_init(&log->history.lock);
 	seqlock_init(&log->tail);
 	kbr_txn_open_init(&log->txns);
 	log->env = env;
@@ -157,9 +156,7 @@ void kbr_log_free(struct kbr_log *log)
 	kbr_txn_open_clear(&log->txns);
 	kfree(log->index_tail);
 	log->index_tail = NULL;
-	kvfree(log->history.file);
-	log->history.file = NULL;
-	WRITE_ONCE(log->history.len, 0);
+	kbr_log_remote_free_locked(log);
 	kfree(log->name);
 	log->name = NULL;
 	WRITE_ONCE(log->size, 0);

@@ -30,7 +30,6 @@
 #include "codec/batch.h"
 #include "storage/file.h"
 #include "storage/journal.h"
-#include "storage/log_history.h"
 #include "storage/log_tier.h"
 #include "storage/prealloc.h"
 #include "storage/syncer.h"
@@ -291,7 +290,6 @@ struct kbr_log_border {
  * @unsynced_bytes: appended and not known to be durable (@tail)
  * @prealloc: preallocation state; see @prealloc_end
  * @tier: the part in remote storage
- * @history: which objects have that part
  */
 struct kbr_log {
 	struct mutex lock;
@@ -357,7 +355,6 @@ struct kbr_log {
 	struct list_head doomed;
 	u64 unsynced_bytes;
 	struct kbr_log_tier tier;
-	struct kbr_log_history history;
 };
 
 /**

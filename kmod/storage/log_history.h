@@ -19,17 +19,13 @@ struct kbr_log;
 /**
  * struct kbr_log_history - a log's history; written under @lock and kbr_log.lock
  * @lock: held while the file is written, so that appends need not wait; before kbr_log.lock
- * @file: the content of its file, which is @sum and then the history; NULL if there is none
+ * @file: the content of its file, which is a CRC-32C and then the history; NULL if there is none
  * @len: bytes of the history
- * @sum: its CRC-32C, which is 0 for an empty one (READ_ONCE)
- * @unsaved: the last attempt to write the file has failed (READ_ONCE)
  */
 struct kbr_log_history {
 	struct mutex lock;
 	char *file;
 	u32 len;
-	u32 sum;
-	bool unsaved;
 };
 
 /** kbr_log_history_load() - read the file, unless that was done; a corrupt one counts as empty */

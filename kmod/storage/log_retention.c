@@ -257,14 +257,16 @@ static void kbr_log_expire_remote_locked(struct kbr_log *log, s64 finished, s64 
 {
 	s64 retention_ms = READ_ONCE(log->config->retention_ms);
 	s64 hold_ms = READ_ONCE(log->config->hold_ms), end;
+	const struct kbr_log_remote *remote = log->tier.remote;
 
-	if (!kbr_log_tier_is_current(log) || !READ_ONCE(log->config->retain) || retention_ms < 0)
+	if (!remote || !kbr_log_tier_is_current(log) || !READ_ONCE(log->config->retain) ||
+	    retention_ms < 0)
 		return;
-	end = kbr_log_aged_end(log, &log->tier.expired, now_ms, retention_ms);
+	end = kbr_log_aged_end(log, &remote->expired, now_ms, retention_ms);
 	if (READ_ONCE(log->config->hold)) {
 		end = min(end, finished ?: -1);
 		if (hold_ms >= 0)
-			end = max(end, kbr_log_aged_end(log, &log->tier.overdue, now_ms,
+			end = max(end, kbr_log_aged_end(log, &remote->overdue, now_ms,
 							max(retention_ms, hold_ms)));
 	}
 	kbr_log_raise_floor_locked(log, min(end, log->start));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The offsets of a log's remote part; see log_tier.h. log_retention.c acts on them. */
 #include <linux/math64.h>
+#include <linux/slab.h>
 
 #include "storage/log_internal.h"
 
@@ -11,6 +12,26 @@ void kbr_log_tier_open(struct kbr_log *log, s64 floor)
 	WRITE_ONCE(log->tier.floor, start ? min(floor, start) : 0);
 	WRITE_ONCE(log->tier.active, true);
 	kbr_log_history_load(log);
+}
+
+struct kbr_log_remote *kbr_log_remote_locked(struct kbr_log *log)
+{
+	lockdep_assert_held(&log->lock);
+	if (!log->tier.remote) {
+		log->tier.remote = kzalloc(sizeof(*log->tier.remote), GFP_KERNEL);
+		if (log->tier.remote)
+			mutex_init(&log->tier.remote->history.lock);
+	}
+	return log->tier.remote;
+}
+
+void kbr_log_remote_free_locked(struct kbr_log *log)
+{
+	if (log->tier.remote)
+		kvfree(log->tier.remote->history.file);
+	kfree(log->tier.remote);
+	log->tier.remote = NULL;
+	WRITE_ONCE(log->tier.history_unsaved, false);
 }
 
 void kbr_log_raise_floor_locked(struct kbr_log *log, s64 offset)
@@ -54,6 +75,8 @@ static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_
 		return -EEXIST;
 	if (!attach && report->end > log->end)
 		return -ERANGE;
+	if (!kbr_log_remote_locked(log))
+		return -ENOMEM;
 	if (attach && report->end) {
 		kbr_log_tier_set_locked(log, 0, 0, 0);
 		err = kbr_log_begin_at_locked(log, report->end);
@@ -63,8 +86,8 @@ static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_
 	kbr_log_tier_set_locked(log, log->start, report->end, report->bytes);
 	kbr_log_raise_floor_locked(log, min(report->start, log->start));
 	WRITE_ONCE(tier->oldest_ms, report->oldest_ms);
-	tier->expired = report->expired;
-	tier->overdue = report->overdue;
+	tier->remote->expired = report->expired;
+	tier->remote->overdue = report->overdue;
 	WRITE_ONCE(tier->lost_start, report->lost_start);
 	WRITE_ONCE(tier->lost_end, report->lost_end);
 	WRITE_ONCE(tier->state, report->state);

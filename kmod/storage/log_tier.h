@@ -12,21 +12,36 @@
 #include <linux/kbroker_tier.h>
 #include <linux/types.h>
 
+#include "storage/log_history.h"
+
 struct kbr_log;
+
+/**
+ * struct kbr_log_remote - what only a tiered log needs, and nobody reads without a lock
+ * @history: which objects have the remote records
+ * @expired: see &struct kbroker_tier_report; under kbr_log.lock
+ * @overdue: see &struct kbroker_tier_report; under kbr_log.lock
+ */
+struct kbr_log_remote {
+	struct kbr_log_history history;
+	struct kbroker_tier_age expired;
+	struct kbroker_tier_age overdue;
+};
 
 /**
  * struct kbr_log_tier - the remote part of a log; written under kbr_log.lock, read with READ_ONCE()
  * @active: the floor can be below the start. It is set before the start leaves the floor
  * @state: enum kbroker_remote_state of the last report
  * @reported: @epoch is valid, because this broker has got a report as the leader
+ * @history_unsaved: the last attempt to write the history's file has failed
  * @epoch: the leader epoch of that report
  * @version: counts the changes that followers have to learn
+ * @history_sum: the history's CRC-32C, which is 0 for an empty one
  * @floor: valid if @active; -1 if it was lost, and counts as 0
  * @end: the store has the records below this offset
  * @bytes: the log's size in the store
  * @oldest_ms: see &struct kbroker_tier_report
- * @expired: see &struct kbroker_tier_report
- * @overdue: see &struct kbroker_tier_report
+ * @remote: allocated at its first use, and freed when the log is closed; or NULL
  * @newest: see &struct kbroker_tier_report2; only a hint, which is written without the lock
  * @lost_start: first offset that the store lacks
  * @lost_end: end of that range, or 0
@@ -35,20 +50,26 @@ struct kbr_log_tier {
 	bool active;
 	u8 state;
 	bool reported;
+	bool history_unsaved;
 	s32 epoch;
 	u32 version;
+	u32 history_sum;
 	s64 floor;
 	s64 end;
 	u64 bytes;
 	s64 oldest_ms;
-	struct kbroker_tier_age expired;
-	struct kbroker_tier_age overdue, newest;
+	struct kbr_log_remote *remote;
+	struct kbroker_tier_age newest;
 	s64 lost_start;
 	s64 lost_end;
 };
 
 /** kbr_log_tier_open() - give a log that was just opened its stored @floor; -1 if it is lost */
 void kbr_log_tier_open(struct kbr_log *log, s64 floor);
+/** kbr_log_remote_locked() - the log's &struct kbr_log_remote, or NULL without memory for it */
+struct kbr_log_remote *kbr_log_remote_locked(struct kbr_log *log);
+/** kbr_log_remote_free_locked() - free that of a log that is being closed */
+void kbr_log_remote_free_locked(struct kbr_log *log);
 /** kbr_log_tier_report() - apply the service's @report to a leader's log; errors as its ioctl */
 int kbr_log_tier_report(struct kbr_log *log, const struct kbroker_tier_report *report);
 /** kbr_log_tier_follow() - adopt a leader's remote @end and @bytes, before the start follows it */

@@ -1086,7 +1086,7 @@ static void kbr_lnk_test_tier_history(struct kunit *test)
 	answer.remote_end = 6;
 	answer.history = "first";
 	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
-	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "first", 5));
+	KUNIT_EXPECT_EQ(test, log->tier.history_sum, kbr_crc32c(0, "first", 5));
 
 	/* A new leader does not know all the objects that this log depends on. */
 	kbr_lnk_elect(lt, 2);
@@ -1094,10 +1094,10 @@ static void kbr_lnk_test_tier_history(struct kunit *test)
 	answer.remote_end = 4;
 	answer.history = "second";
 	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
-	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "first", 5));
+	KUNIT_EXPECT_EQ(test, log->tier.history_sum, kbr_crc32c(0, "first", 5));
 	answer.remote_end = 8;
 	kbr_lnk_expect_tiers(lt, &answer, 0, 6);
-	KUNIT_EXPECT_EQ(test, log->history.sum, kbr_crc32c(0, "second", 6));
+	KUNIT_EXPECT_EQ(test, log->tier.history_sum, kbr_crc32c(0, "second", 6));
 
 	answer.local_start = 8;
 	answer.history = "third";
@@ -1133,7 +1133,7 @@ static void kbr_lnk_test_tier_epoch(struct kunit *test)
 	answer.history = "second";
 	answer.prior_epoch = 2;
 	kbr_lnk_expect_tiers(lt, &answer, 0, 40);
-	KUNIT_EXPECT_EQ(test, lt->part->log.history.sum, kbr_crc32c(0, "second", 6));
+	KUNIT_EXPECT_EQ(test, lt->part->log.tier.history_sum, kbr_crc32c(0, "second", 6));
 	KUNIT_ASSERT_EQ(test, kbr_replica_get_position(lt->part, &pos), 0);
 	KUNIT_EXPECT_EQ(test, pos.last_epoch, 2);
 

@@ -432,7 +432,7 @@ static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fe
 	u32 sum;
 
 	smp_rmb();	/* pairs with the lock under which the history and the offsets change */
-	sum = READ_ONCE(log->history.sum);
+	sum = READ_ONCE(log->tier.history_sum);
 	if (keeps && sum != fp->history && w->len < KBR_FETCH_PRODUCERS_BYTES &&
 	    kbr_partition_history(fp->part, &history, &len))
 		len = 0;
