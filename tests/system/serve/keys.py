@@ -7,7 +7,7 @@ from s3_lib import MISSING, Server, find_rclone, write_config
 from s3_roles import ROLE, Gate, Issuer, printed_key
 from serve_lib import HOME, PATIENCE, UID, WORK, Broker, call, directory, ends, run, write
 from tap import equal, say, skip
-from waits import comes_true
+from waits import comes_true, wait_for
 
 OPTIONS = ("--config", "log.retention.check.interval.ms=100", "-d", "data",
            "--remote-storage", "s3://bucket/tier")
@@ -154,7 +154,7 @@ def guest_chooses_no_file(gate):
 def copies():
     def renews(name, text):
         write("authorities", text)
-        comes_true(lambda: broker.sh(f"cat {authorities}") in (text, "private text"), PATIENCE, 0.2)
+        wait_for(lambda: broker.sh(f"cat {authorities}") in (text, "private text"), PATIENCE, 0.2)
         equal(name, broker.sh(f"cat {authorities}"), text)
 
     # The launcher looks at its files in this order.

@@ -295,8 +295,9 @@ class Site:
 
 
 def standalone(chance):
-    """Return a stopped broker whose store is a directory."""
+    """Return a broker whose store is a directory.
+
+    It keeps running between its faults, because a long pause would delay its retention as long.
+    """
     place = directory("alone-store")
-    site = Site(chance, "alone", (ALONE_PORT,), "256M", ("--remote-storage", place), place)
-    site.stop()
-    return site
+    return Site(chance, "alone", (ALONE_PORT,), "256M", ("--remote-storage", place), place)

@@ -223,10 +223,8 @@ class Faults:
         self.site.elects_uncleanly()
 
     def befalls_standalone(self, fault):
-        self.alone.start()
         self.alone.goes_on()
         fault()
-        self.alone.stop()
 
     def standalone_rolls_back(self):
         self.befalls_standalone(self.alone.rolls_back)
@@ -287,6 +285,7 @@ def soak(minio, pool):
     check("cat", start_readers(by_cat))
     faults.site.is_whole()
     faults.site.stop()
+    faults.alone.stop()
 
 
 def main():
