@@ -364,7 +364,13 @@ int ks_listeners_read(struct ks_plan *plan)
 	struct kb_cmd start = { .opts = kb_cmd_find(kb_object_find("broker"), "start")->opts };
 	const char *host = bind_host();
 	struct simple simple = { 0 };
-	struct ks_settings settings = { .plan = plan, .bind = host };
+	struct ks_settings settings = {
+		.plan = plan,
+		.bind = host,
+		.rack = ks_option("rack", KS_RACK_VARIABLE),
+		.rack_origin = kb_opt_has("rack") ? "--rack" : KS_RACK_VARIABLE,
+		.users = ks_option("users", "KBROKER_SERVE_USERS"),
+	};
 	struct ks_frame configs = { 0 };
 	struct kb_listeners all;
 	int ret;

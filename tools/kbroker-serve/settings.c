@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The precedence of options, the file and variables; see settings.h. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -7,6 +8,7 @@
 
 #include "broker/config_listeners.h"
 #include "cluster.h"
+#include "common/text.h"
 #include "control.h"
 #include "images.h"
 #include "kbroker.h"
@@ -18,6 +20,8 @@
 
 #define TO_CLUSTER	"set it to 1, or give each node KBROKER_SERVE_CLUSTER, " \
 			"KBROKER_SERVE_JOIN and KBROKER_CLUSTER_TOKEN"
+#define NO_RACK		"a rack's name has 1 to 63 bytes, and no control characters or placeholders"
+#define ONLY_CLUSTERS	"only a node of --cluster has a rack"
 #define REPLICAS	"default.replication.factor offsets.topic.replication.factor " \
 			"transaction.state.log.replication.factor"
 /* The defaults of these configs could lose records that the user wants to keep. */
@@ -240,6 +244,50 @@ static int take_quorum(struct ks_settings *settings)
 	return KB_OK;
 }
 
+/* Returns the rack's name without the spaces around it, or NULL if it is not valid. */
+static const char *rack_in(const char *text)
+{
+	const char *name = kt_trim(kb_strdup(text), KT_SPACES);
+
+	_Static_assert(KBROKER_RACK_MAX == 63, "NO_RACK has this number");
+	for (const char *at = name; *at; at++)
+		if (iscntrl((unsigned char)*at))
+			return NULL;
+	return *name && strlen(name) <= KBROKER_RACK_MAX && !kb_file_has_placeholder(name) ?
+	       name : NULL;
+}
+
+/* Only the option is refused, because a start used to ignore the setting whatever its value. */
+static int take_rack(struct ks_settings *settings)
+{
+	const char *given = settings->rack, *rack = rack_in(given ?: ""), *why;
+	bool is_member = settings->plan->cluster.host;
+	struct kb_server_file *file = &settings->file;
+	const struct kb_property *prop;
+
+	if (given && !rack && strcmp(settings->rack_origin, KS_RACK_VARIABLE))
+		return kb_usage("--rack: " NO_RACK);
+	if (given && !is_member)
+		kb_remark("%s has no effect: " ONLY_CLUSTERS, settings->rack_origin);
+	else if (given && !rack)
+		kb_warn("%s has no effect: " NO_RACK, settings->rack_origin);
+	/* The last one comes first, and it is the one that counts. */
+	while ((prop = find(file, "broker.rack"))) {
+		why = !is_member ? ONLY_CLUSTERS : rack ? "the rack is set again" : NULL;
+		if (why)
+			kb_file_ignore(file, prop, why);
+		else if (rack_in(prop->value))
+			rack = rack_in(prop->value);
+		else
+			kb_warn("%s has no effect: " NO_RACK,
+				is_variable(prop) ? prop->origin : prop->name);
+		kb_properties_remove(&file->props, prop);
+	}
+	if (rack && is_member)
+		ks_control_set("rack", "%s", rack);
+	return KB_OK;
+}
+
 int ks_settings_read(struct ks_settings *settings, char **configs)
 {
 	struct kb_server_file *file = &settings->file;
@@ -248,12 +296,14 @@ int ks_settings_read(struct ks_settings *settings, char **configs)
 	file->gather = gather;
 	for (; ret == KB_OK && *configs; configs++)
 		ret = take_option(file, *configs);
-	ret = ret ?: take_variables(settings) ?: ks_security_check(file) ?: ks_users_take(file);
+	ret = ret ?: take_variables(settings) ?: ks_security_check(file) ?:
+	      ks_users_take(file, settings->users);
 	if (ret != KB_OK)
 		return ret;
 	drop_log_dirs(settings, "log.dirs");
 	drop_log_dirs(settings, "log.dir");
-	return take_id(settings) ?: take_quorum(settings) ?: kb_server_file_apply(file);
+	return take_id(settings) ?: take_quorum(settings) ?: take_rack(settings) ?:
+	       kb_server_file_apply(file);
 }
 
 int ks_settings_finish(struct ks_settings *settings, const struct kb_listeners *listeners)

@@ -11,6 +11,7 @@
 
 /* The origin of a setting that is an option. All other origins are variables. */
 #define KS_BY_OPTION	"--config"
+#define KS_RACK_VARIABLE "KBROKER_SERVE_RACK"
 
 /**
  * enum ks_guard - a protection that a listener gives its clients
@@ -34,6 +35,9 @@ struct ks_guards {
  * struct ks_settings - the settings
  * @plan: the plan, which gets the node's id
  * @bind: the host of --bind
+ * @rack: --rack or its variable, or NULL
+ * @rack_origin: the one of these two that has given @rack
+ * @users: the directory of --users, or NULL
  * @file: all settings
  * @has_variable_listeners: the listeners are those of variables
  * @replaced: the variable whose listeners an option or the file has replaced, or NULL
@@ -42,6 +46,9 @@ struct ks_guards {
 struct ks_settings {
 	struct ks_plan *plan;
 	const char *bind;
+	const char *rack;
+	const char *rack_origin;
+	const char *users;
 	struct kb_server_file file;
 	bool has_variable_listeners;
 	const char *replaced;

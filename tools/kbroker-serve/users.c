@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Reads users and passwords; see users.h. No message quotes a text that may have a password. */
 #include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "broker/config_listeners.h"
 #include "clients/password.h"
 #include "common/file.h"
+#include "common/text.h"
 #include "control.h"
+#include "host/serve_socket.h"
 #include "kbroker.h"
 #include "security.h"
 #include "users.h"
@@ -64,6 +68,56 @@ static char *read_text(const char *path)
 	free(raw);
 	text[size] = '\0';
 	return text;
+}
+
+/* ---- --users ---- */
+
+/* In a Secret of Kubernetes, each file is a link into the directory "..data". */
+static int read_user_file(const char *dir, const char *name)
+{
+	const char *path = kb_asprintf("%s/%s", dir, name);
+	char *raw, *text;
+	struct stat st;
+	size_t size;
+
+	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
+		kb_remark("--users: %s is skipped, because it is not a file", path);
+		return KB_OK;
+	}
+	raw = kt_file_read(path, FILE_MAX, &size);
+	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	if (!text)
+		return kb_fail(errno, NULL, "--users: cannot read %s: %s", path, strerror(errno));
+	explicit_bzero(raw, strlen(raw));
+	free(raw);
+	if (memchr(text, '\0', size))
+		return kb_fail(EINVAL, "save it as UTF-8", "--users: %s has a NUL byte", path);
+	text[size] = '\0';
+	ks_control_set("user-with-file", "%s", name);
+	return add_user(name, kt_trim_end(text, "\r\n"));
+}
+
+static int is_visible(const struct dirent *entry)
+{
+	return entry->d_name[0] != '.';
+}
+
+static int read_directory(const char *dir)
+{
+	struct dirent **entries;
+	int count = scandir(dir, &entries, is_visible, alphasort), ret = KB_OK;
+
+	if (count < 0)
+		return kb_fail(errno, NULL, "--users: cannot read the directory %s: %s", dir,
+			       strerror(errno));
+	for (int i = 0; i < count; i++) {
+		ret = ret ?: read_user_file(dir, kb_strdup(entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
+	if (ret == KB_OK && !users.props.count)
+		kb_warn("--users: %s has no file, so it gives no user", dir);
+	return ret;
 }
 
 /* ---- JAAS ---- */
@@ -220,13 +274,11 @@ static int read_setting(const struct kb_server_file *file, const struct kb_prope
 	return strcmp(prop->name, "client.listener.name") ? -1 : KB_OK;
 }
 
-int ks_users_take(struct kb_server_file *file)
+static int read_settings(struct kb_server_file *file)
 {
 	bool *is_taken = kb_alloc(file->props.count + 1);
 	int ret;
 
-	if (!(ks_security_in_use(file) & KS_HAS_SASL))
-		return KB_OK;
 	for (size_t i = 0; i < file->props.count; i++) {
 		kb_file_where(file, file->props.list[i].line);
 		is_in_file = !file->props.list[i].origin;
@@ -239,6 +291,20 @@ int ks_users_take(struct kb_server_file *file)
 	for (size_t i = file->props.count; i--;)
 		if (is_taken[i])
 			kb_properties_remove(&file->props, &file->props.list[i]);
+	return KB_OK;
+}
+
+int ks_users_take(struct kb_server_file *file, const char *dir)
+{
+	bool has_sasl = ks_security_in_use(file) & KS_HAS_SASL;
+	int ret = dir ? read_directory(ks_expand_home(dir)) : KB_OK;
+
+	if (ret == KB_OK && has_sasl)
+		ret = read_settings(file);
+	if (ret != KB_OK)
+		return ret;
+	if (dir && !has_sasl)
+		kb_warn("--users is given, but no listener asks for a password; --sasl does that");
 	for (size_t i = 0; i < users.props.count; i++) {
 		ks_control_set("user", "%s", users.props.list[i].name);
 		ks_control_set("password", "%s", users.props.list[i].value);

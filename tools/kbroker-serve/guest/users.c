@@ -31,8 +31,8 @@ static void set_password(const char *user, const char *password)
 
 	if (fd < 0 || pwrite(fd, password, strlen(password), 0) < 0)
 		err(1, "cannot pass on the password of %s", user);
-	if (wait_for(spawn(AT(1, "user", "add", "--password-file=-", "--", user), fd, STDOUT_FILENO,
-			   STDERR_FILENO)))
+	if (wait_for(spawn(AS_LAUNCHER(AT(1, "user", "add", "--password-file=-", "--", user)), fd,
+			   STDOUT_FILENO, STDERR_FILENO)))
 		exit(1);
 	close(fd);
 }
@@ -64,6 +64,17 @@ static void announce(const char *user)
 		warnx("creating user %s with the password in the settings", user);
 }
 
+/* Another node may have created such a user, so the file counts even if the user exists. */
+static bool has_file(const char *user)
+{
+	const char *name;
+
+	for (size_t i = 0; (name = setting_nth("user-with-file", i)); i++)
+		if (!strcmp(name, user))
+			return true;
+	return false;
+}
+
 void users_apply(void)
 {
 	char **before = notes_read(NOTES), **present, **managed;
@@ -75,7 +86,8 @@ void users_apply(void)
 	present = list_users();
 	/* On a new disk, the users that exist are those that other nodes have created. */
 	for (size_t i = 0; (user = setting_nth("user", i)); i++)
-		if (setting("format") || has_word(before, user) || !has_word(present, user))
+		if (setting("format") || has_word(before, user) || !has_word(present, user) ||
+		    has_file(user))
 			ks_word(&ours, "%s", user);
 		else
 			warnx("warning: user %s keeps the password of 'kbroker user add'; %s", user,

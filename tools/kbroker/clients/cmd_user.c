@@ -126,7 +126,66 @@ static void put_credential(struct nl_msg *msg, uint8_t mechanism, const struct k
 	nla_nest_end(msg, nest);
 }
 
-static int put_password(struct nl_msg *msg)
+/**
+ * struct search - the search for a stored credential of a password
+ * @name: the user
+ * @password: the password
+ * @mechanism: the credential's mechanism
+ * @credential: gets the credential
+ * @found: the broker has that credential
+ */
+struct search {
+	const char *name;
+	const char *password;
+	uint8_t mechanism;
+	struct kb_credential *credential;
+	bool found;
+};
+
+static void match_credential(const struct kb_nl_msg *msg, void *arg)
+{
+	struct nlattr *tb[KBROKER_A_CREDENTIAL_MAX + 1], *attr, *salt, *key;
+	struct search *search = arg;
+	struct kb_credential *ours = search->credential;
+	int rem;
+
+	if (strcmp(kb_attr_text(msg->attrs[KBROKER_A_USER_NAME]), search->name))
+		return;
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_USER_CREDENTIAL)
+			continue;
+		kb_attrs_parse(tb, KBROKER_A_CREDENTIAL_MAX, attr);
+		salt = tb[KBROKER_A_CREDENTIAL_SALT];
+		key = tb[KBROKER_A_CREDENTIAL_STORED_KEY];
+		if (kb_attr_u8(tb[KBROKER_A_CREDENTIAL_MECHANISM]) != search->mechanism || !key ||
+		    !salt || nla_len(salt) > KBR_SCRAM_SALT_LEN)
+			continue;
+		ours->salt_len = nla_memcpy(ours->salt, salt, KBR_SCRAM_SALT_LEN);
+		kb_password_derive(search->password, search->mechanism, KBROKER_ITERATIONS_MIN,
+				   ours);
+		search->found = !nla_memcmp(key, ours->stored_key, ours->size);
+	}
+}
+
+/*
+ * Each start of kbroker-serve sets its users' passwords again, while other nodes serve clients.
+ * A new salt would fail the logins that are under way there.
+ */
+static bool keeps_salt(struct search *search)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+
+	if (!getenv("KBROKER_SERVE_LAUNCHER") || kb_nl_open(&nl))
+		return false;
+	msg = kb_request(&nl, KBROKER_CMD_USER_GET, NLM_F_DUMP);
+	kb_put_bytes(msg, KBROKER_A_USER_SECRETS, "", 0);
+	kb_nl_call(&nl, msg, match_credential, search);
+	kb_nl_close(&nl);
+	return search->found;
+}
+
+static int put_password(struct nl_msg *msg, const char *name)
 {
 	char password[KB_PASSWORD_MAX + 1];
 	struct kb_credential credential;
@@ -136,7 +195,8 @@ static int put_password(struct nl_msg *msg)
 	for (one = 1; ret == KB_OK && one <= set; one <<= 1) {
 		if (!(set & one))
 			continue;
-		ret = kb_password_hash(password, one, KBROKER_ITERATIONS_MIN, &credential);
+		if (!keeps_salt(&(struct search){ name, password, one, &credential }))
+			ret = kb_password_hash(password, one, KBROKER_ITERATIONS_MIN, &credential);
 		if (ret == KB_OK)
 			put_credential(msg, one, &credential);
 	}
@@ -145,14 +205,16 @@ static int put_password(struct nl_msg *msg)
 	return ret;
 }
 
-static int put_mechanisms(struct nl_msg *msg)
+static int put_mechanisms(struct nl_msg *msg, const char *name)
 {
+	(void)name;
 	kb_put_u8(msg, KBROKER_A_USER_MECHANISM, mechanisms());
 	return KB_OK;
 }
 
 /* Send @command for the user @name, with what @put adds. */
-static int change(uint8_t command, const char *what, const char *name, int (*put)(struct nl_msg *msg))
+static int change(uint8_t command, const char *what, const char *name,
+		  int (*put)(struct nl_msg *msg, const char *name))
 {
 	struct nl_msg *msg;
 	uint32_t op = 0;
@@ -165,7 +227,7 @@ static int change(uint8_t command, const char *what, const char *name, int (*put
 		return KB_REFUSED;
 	msg = kb_request(&nl, command, 0);
 	kb_put_text(msg, KBROKER_A_USER_NAME, name);
-	ret = put(msg);
+	ret = put(msg, name);
 	if (ret == KB_OK) {
 		ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 		ret = kb_op_result(&nl, ret, op, ret == -ENOENT && command == KBROKER_CMD_USER_DEL ?

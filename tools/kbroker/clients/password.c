@@ -162,16 +162,13 @@ static void make_key(const struct functions *sha, const uint8_t *salted, const c
 	explicit_bzero(&ctx, sizeof(ctx));
 }
 
-int kb_password_hash(const char *password, enum kbroker_sasl_mechanism mechanism, unsigned int iterations,
-		     struct kb_credential *credential)
+void kb_password_derive(const char *password, enum kbroker_sasl_mechanism mechanism,
+			unsigned int iterations, struct kb_credential *credential)
 {
 	const struct functions *sha = mechanism == KBROKER_SASL_MECHANISM_SCRAM_SHA_256 ? &sha_256 : &sha_512;
-	uint8_t random[KBR_SCRAM_RANDOM_LEN], salted[SHA512_DIGEST_SIZE], client[SHA512_DIGEST_SIZE];
+	uint8_t salted[SHA512_DIGEST_SIZE], client[SHA512_DIGEST_SIZE];
 	struct sha512_ctx hash;
 
-	if (getrandom(random, sizeof(random), 0) != sizeof(random))
-		return kb_fail(errno, NULL, "cannot make a salt: %s", strerror(errno));
-	credential->salt_len = kbr_scram_salt(random, credential->salt);
 	credential->size = sha->hash->digest_size;
 	sha->stretch(strlen(password), (const uint8_t *)password, iterations, credential->salt_len,
 		     (const uint8_t *)credential->salt, credential->size, salted);
@@ -184,5 +181,16 @@ int kb_password_hash(const char *password, enum kbroker_sasl_mechanism mechanism
 	explicit_bzero(&hash, sizeof(hash));
 	explicit_bzero(client, sizeof(client));
 	explicit_bzero(salted, sizeof(salted));
+}
+
+int kb_password_hash(const char *password, enum kbroker_sasl_mechanism mechanism, unsigned int iterations,
+		     struct kb_credential *credential)
+{
+	uint8_t random[KBR_SCRAM_RANDOM_LEN];
+
+	if (getrandom(random, sizeof(random), 0) != sizeof(random))
+		return kb_fail(errno, NULL, "cannot make a salt: %s", strerror(errno));
+	credential->salt_len = kbr_scram_salt(random, credential->salt);
+	kb_password_derive(password, mechanism, iterations, credential);
 	return KB_OK;
 }

@@ -40,5 +40,8 @@ int kb_password_read(const char *path, char password[KB_PASSWORD_MAX + 1]);
 /** kb_password_hash() - make the keys for @mechanism, with a new salt; KB_OK or KB_REFUSED (reported) */
 int kb_password_hash(const char *password, enum kbroker_sasl_mechanism mechanism, unsigned int iterations,
 		     struct kb_credential *credential);
+/** kb_password_derive() - make the keys for @mechanism, with the salt that @credential has */
+void kb_password_derive(const char *password, enum kbroker_sasl_mechanism mechanism,
+			unsigned int iterations, struct kb_credential *credential);
 
 #endif /* KBROKER_TOOL_PASSWORD_H */
