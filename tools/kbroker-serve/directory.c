@@ -86,7 +86,7 @@ int ks_directory_choose(struct ks_plan *plan)
 		return kb_usage("--data needs the name of a directory");
 	if (ks_volume_choose(&path))
 		return KB_REFUSED;
-	plan->data = kb_full_path(path ? ks_expand_home(path) : ks_default_path(plan->nodes));
+	plan->data = kb_full_path(path ?: ks_default_path(plan->nodes));
 	ks_volume_publish(plan->data);
 	if (has_file(plan->data, "meta.properties"))
 		return kb_fail(EINVAL, "give another --data; backup and restore move records",
@@ -322,7 +322,9 @@ static int try_connect(int port, const char **path)
 	if (!*path && kb_opt_has("port"))
 		return ks_socket_connect(ks_link_path(port));
 	*path = *path ?: ks_variable(KS_DATA_VARIABLE) ?: ks_volume_find();
-	return *path ? ks_socket_connect(ks_expand_home(*path)) : ks_socket_connect_usual();
+	if (!*path)
+		return ks_socket_connect_usual();
+	return ks_socket_connect(ks_volume_data(ks_expand_home(*path)));
 }
 
 bool ks_directory_has_broker(void)

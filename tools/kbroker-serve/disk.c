@@ -17,6 +17,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "capacity.h"
 #include "common/replace.h"
 #include "control.h"
 #include "disk.h"
@@ -25,6 +26,8 @@
 #define SIZE_DEFAULT	(8LL << 30)
 /* Writers are refused when the host has less than this, which is left for writes under way. */
 #define HOST_RESERVE	(64LL << 20)
+/* A disk that follows its file system also leaves this, for kernel.log and the other files. */
+#define FILES_RESERVE	(16LL << 20)
 
 #define ZFS_SUPER_MAGIC	0x2fc12fc1
 
@@ -72,6 +75,20 @@ int64_t ks_disk_room(const struct ks_disk *disk)
 	       -(1LL << 20);
 }
 
+/* Returns the size for a disk that follows its file system, or 0 for any other. */
+static int64_t followed_size(const struct ks_disk *disk)
+{
+	const struct ks_plan *plan = disk->plan;
+	int64_t size;
+
+	if (plan->disk_size || plan->temporary)
+		return 0;
+	size = ks_capacity(plan->data, disk->fd, HOST_RESERVE + FILES_RESERVE);
+	if (size)
+		ks_control_set("disk-follows", "1");
+	return size;
+}
+
 /* "nodes" must not outlast "disk.new". */
 static void discard_new(const struct ks_disk *disk)
 {
@@ -99,7 +116,7 @@ static int create(struct ks_disk *disk)
 	if (plan->temporary)
 		discard_new(disk);
 	ks_control_set("format", "1");
-	if (resize(disk, plan->disk_size ?: SIZE_DEFAULT))
+	if (resize(disk, plan->disk_size ?: followed_size(disk) ?: SIZE_DEFAULT))
 		return KB_REFUSED;
 	if (!ks_disk_room(disk))
 		return kb_fail(ENOSPC, NULL, "cannot create the disk: %s needs over %lld MiB free",
@@ -132,12 +149,30 @@ static bool read_superblock(const struct ks_disk *disk, struct superblock *super
 	return true;
 }
 
+/* The new size must be durable before the file system inside relies on it. */
+static int grow(struct ks_disk *disk)
+{
+	int64_t followed = followed_size(disk), wanted = disk->plan->disk_size ?: followed;
+	char size[16];
+
+	if (!followed && wanted && wanted < disk->size)
+		kb_warn("the disk cannot shrink from %s", kb_human_bytes(disk->size, size));
+	/* A repair changes no more than it must. */
+	if (wanted <= disk->size || (followed && kb_opt_has("fsck")))
+		return KB_OK;
+	if (resize(disk, wanted))
+		return KB_REFUSED;
+	if (followed)
+		kb_remark("the disk grows to %s, as its volume has room for that",
+			  kb_human_bytes(wanted, size));
+	return fsync(disk->fd) ? cannot(disk, "sync") : KB_OK;
+}
+
 static int check(struct ks_disk *disk)
 {
-	int64_t wanted = disk->plan->disk_size, block, inside;
 	bool repair = kb_opt_has("fsck");
 	struct superblock super = { 0 };
-	char size[16];
+	int64_t block, inside;
 
 	if (flock(disk->fd, LOCK_EX | LOCK_NB))
 		return kb_fail(errno, NULL, "another process uses %s/disk", disk->plan->data);
@@ -155,9 +190,7 @@ static int check(struct ks_disk *disk)
 		return repair ? resize(disk, inside) : damaged(disk, "its end is missing");
 	if (super.state & STATE_ERRORS && !repair)
 		return damaged(disk, "its file system has errors");
-	if (wanted && wanted < disk->size)
-		kb_warn("the disk cannot shrink from %s", kb_human_bytes(disk->size, size));
-	if (wanted > disk->size && resize(disk, wanted))
+	if (grow(disk))
 		return KB_REFUSED;
 	/* An earlier start may have been interrupted after it had grown the file. */
 	if (disk->size / block > super.blocks)
@@ -262,6 +295,8 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 	ret = disk->fd < 0 ? create(disk) : check(disk);
 	/* ZFS locks only the range that it frees, but a search for holes can wait for a commit. */
 	disk->punches_at_once = !fstatfs(disk->fd, &fs) && fs.f_type == ZFS_SUPER_MAGIC;
+	if (ret == KB_OK)
+		ks_control_set("room", "%" PRId64, ks_disk_room(disk));
 	if (ret != KB_OK || plan->temporary)
 		return ret;
 	if (needs_barrier(disk->fd))

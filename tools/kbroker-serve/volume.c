@@ -10,17 +10,19 @@
 #include <unistd.h>
 
 #include "common/text.h"
+#include "host/serve_socket.h"
 #include "kbroker.h"
 #include "protocol/protocol.h"
 #include "volume.h"
 
 #define LINK		"/run/kbroker-serve/data"
+#define PRIVATE		"kbroker-private"
 /* A volume at /bitnami has kafka/data/meta.properties. */
 #define LOGS_DEPTH	4
 
 /**
  * struct places - the directories that may have the data, each list with the best one first
- * @all: all of them, and a NULL
+ * @all: all of them, the private directories below them, and a NULL
  * @mounted: the places on a volume, and a NULL; the image's own is always the last
  */
 struct places {
@@ -90,6 +92,17 @@ static void add_log_dirs(struct ks_frame *all, struct ks_frame *mounted, const c
 	free(copy);
 }
 
+static char **with_private(char **dirs)
+{
+	struct ks_frame all = { 0 };
+
+	for (; *dirs; dirs++) {
+		ks_word(&all, "%s", *dirs);
+		ks_word(&all, "%s/" PRIVATE, *dirs);
+	}
+	return ks_words(&all);
+}
+
 static struct places list_places(void)
 {
 	static const char *const variables[] = {
@@ -112,7 +125,7 @@ static struct places list_places(void)
 	}
 	ks_word(&all, "%s", getenv(KS_VOLUME_VARIABLE));
 	ks_word(&mounted, "%s", getenv(KS_VOLUME_VARIABLE));
-	return (struct places){ ks_words(&all), ks_words(&mounted) };
+	return (struct places){ with_private(ks_words(&all)), ks_words(&mounted) };
 }
 
 static bool stat_in(const char *dir, const char *name, struct stat *st)
@@ -122,6 +135,43 @@ static bool stat_in(const char *dir, const char *name, struct stat *st)
 
 	free(path);
 	return found;
+}
+
+static bool has_entry(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	struct stat st;
+	bool found = !lstat(path, &st);
+
+	free(path);
+	return found;
+}
+
+/* The file "nodes" remains of a disk that has been lost, which a start must report. */
+static bool has_data(const char *dir)
+{
+	return has_entry(dir, "disk") || has_entry(dir, "nodes");
+}
+
+const char *ks_volume_data(const char *path)
+{
+	if (has_entry(path, PRIVATE) && !has_data(path))
+		return kb_asprintf("%s/" PRIVATE, path);
+	return path;
+}
+
+static const char *place_new_disk(const char *volume)
+{
+	struct stat st;
+
+	if (!stat(volume, &st) && st.st_mode & S_IWOTH && !has_data(volume))
+		return kb_asprintf("%s/" PRIVATE, volume);
+	return ks_volume_data(volume);
+}
+
+static bool is_private(const char *dir)
+{
+	return !strcmp(strrchr(dir, '/') ?: "", "/" PRIVATE);
 }
 
 /* Returns the first of @dirs that has a disk, or NULL. *@second gets one with another disk. */
@@ -163,6 +213,23 @@ static int check_no_logs(char *dir)
 	return ret;
 }
 
+/* @denied is @dir, or a file in it. */
+static int cannot_write(const char *dir, const char *denied, int err)
+{
+	const char *hint = "mount it for writing";
+	struct stat st = { 0 };
+
+	stat(denied, &st);
+	if (err != EROFS && st.st_uid == geteuid())
+		hint = "run 'chmod -R u+rwX' on it";
+	else if (err != EROFS)
+		hint = kb_asprintf("run the container as its owner, user %u; or let root run "
+				   "'chown -R %u' on it; or give a pod an fsGroup, with "
+				   "fsGroupChangePolicy: Always", st.st_uid, geteuid());
+	return kb_fail(err, hint, "user %u cannot write to the volume %s: %s", geteuid(), dir,
+		       strerror(err));
+}
+
 /* A directory that is missing is created, so then the nearest one above it counts. */
 static int check_writable(const char *path)
 {
@@ -171,12 +238,38 @@ static int check_writable(const char *path)
 
 	while ((err = access(dir, R_OK | W_OK | X_OK) ? errno : 0) == ENOENT && dir[1])
 		dir = dirname(dir);
-	if (!err)
-		return KB_OK;
-	return kb_fail(err, err == EROFS ? "mount it for writing" :
-		       kb_asprintf("run 'chown -R %u' on it, or run the container as its owner",
-				   geteuid()),
-		       "user %u cannot write to the volume %s: %s", geteuid(), dir, strerror(err));
+	return err ? cannot_write(dir, dir, err) : KB_OK;
+}
+
+/* After a change of the user, a directory that is open to all still has the former one's files. */
+static int check_usable(const char *dir)
+{
+	static const char *const names[] = { "disk", "lock" };
+	struct stat st;
+
+	if (is_private(dir) && !lstat(dir, &st) && !S_ISDIR(st.st_mode))
+		return kb_fail(ENOTDIR, "move it away", "%s is not a directory", dir);
+	if (check_writable(dir))
+		return KB_REFUSED;
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		char *path = kb_asprintf("%s/%s", dir, names[i]);
+
+		if (access(path, R_OK | W_OK) && errno == EACCES)
+			return cannot_write(dir, path, EACCES);
+		free(path);
+	}
+	return KB_OK;
+}
+
+/* Another user's private directory does not show whether it has a disk. */
+static int check_none_hidden(char **dirs)
+{
+	struct stat st;
+
+	for (; *dirs; dirs++)
+		if (is_private(*dirs) && !lstat(*dirs, &st) && access(*dirs, X_OK))
+			return check_usable(*dirs);
+	return KB_OK;
 }
 
 /* Compose keeps the image's own volume when a file gains another one, but "down" drops it. */
@@ -184,8 +277,8 @@ static void warn_of_unused(const char *path, char **mounted)
 {
 	const char *own = getenv(KS_VOLUME_VARIABLE);
 
-	if (!strcmp(path, own) && strcmp(mounted[0], own))
-		kb_warn("%s is not used, because %s has a disk already; %s", mounted[0], own,
+	if (!strcmp(path, ks_volume_data(own)) && strcmp(mounted[0], own))
+		kb_warn("%s is not used, because %s has a disk already; %s", mounted[0], path,
 			"move its files there while the broker is stopped");
 }
 
@@ -194,6 +287,8 @@ int ks_volume_choose(const char **path)
 	const char *second = NULL;
 	struct places places;
 
+	if (*path)
+		*path = ks_volume_data(ks_expand_home(*path));
 	if (*path || !ks_is_image())
 		return KB_OK;
 	places = list_places();
@@ -203,15 +298,15 @@ int ks_volume_choose(const char **path)
 			       "both %s and %s have a disk of kbroker", *path, second);
 	if (*path) {
 		warn_of_unused(*path, places.mounted);
-		return check_writable(*path);
+		return check_usable(*path);
 	}
-	*path = places.mounted[0];
+	*path = place_new_disk(places.mounted[0]);
 	/* A volume that this user cannot read might have a disk or Kafka's logs, too. */
 	for (char **dir = places.mounted; *dir; dir++)
 		if (check_no_logs(*dir) ||
 		    (access(*dir, X_OK) && errno == EACCES && dir[1] && check_writable(*dir)))
 			return KB_REFUSED;
-	return check_writable(*path);
+	return check_none_hidden(places.all) ?: check_usable(*path);
 }
 
 /* A second broker in the container leaves the link to the first one. A read-only root has none. */
@@ -236,5 +331,5 @@ const char *ks_volume_find(void)
 	if (path)
 		return path;
 	places = list_places();
-	return find_disk(places.all, &second) ?: places.mounted[0];
+	return find_disk(places.all, &second) ?: ks_volume_data(places.mounted[0]);
 }

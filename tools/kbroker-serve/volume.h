@@ -2,7 +2,10 @@
 /*
  * The data directory in a container, which may have a volume at a path of one of Kafka's images.
  *
- * The image names its own volume in KS_VOLUME_VARIABLE. Without that, these functions do nothing.
+ * The image names its own volume in KS_VOLUME_VARIABLE. Without that, no volume is chosen.
+ *
+ * A new disk on a volume that everybody can write gets a private directory below that. Whatever
+ * the volume's mode is later, a disk stays where it is.
  */
 #ifndef KBROKER_SERVE_VOLUME_H
 #define KBROKER_SERVE_VOLUME_H
@@ -15,7 +18,9 @@
 bool ks_is_image(void);
 /** ks_volume_lasts() - whether the files at this real path outlast the container */
 bool ks_volume_lasts(const char *path);
-/** ks_volume_choose() - set *@path for a start, unless it is set already */
+/** ks_volume_data() - the private directory below @path if that has the data, or else @path */
+const char *ks_volume_data(const char *path);
+/** ks_volume_choose() - set *@path for a start; one that is set gets ks_volume_data() */
 int ks_volume_choose(const char **path);
 /** ks_volume_publish() - let ks_volume_find() of other processes return @path */
 void ks_volume_publish(const char *path);

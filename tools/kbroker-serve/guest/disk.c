@@ -25,6 +25,9 @@
 /* ext4 keeps up to half of this for itself. */
 #define NEARLY_FULL	(32 << 20)
 
+/* The last room that the host has reported, or -1 */
+static int64_t host_room = -1;
+
 static int disk_ioctl(unsigned long request, void *arg)
 {
 	int fd = open(DISK, O_RDONLY | O_CLOEXEC), ret = ioctl(fd, request, arg);
@@ -71,8 +74,12 @@ void disk_mount(void)
 	make_dirs(DISK);
 	if (mount(DEVICE, DISK, "ext4", MS_NOATIME, "discard,errors=panic"))
 		errx(1, "the disk is damaged (%m); keep a copy of it, then start with --fsck");
-	if (blocks && disk_ioctl(EXT4_RESIZE, &blocks))
+	if (!blocks || !disk_ioctl(EXT4_RESIZE, &blocks))
+		return;
+	/* Growth that nobody has asked for must not keep the broker from starting. */
+	if (!setting("disk-follows"))
 		err(1, "cannot grow the disk");
+	warn("warning: cannot grow the disk to the size of its volume");
 }
 
 static bool exists(const char *path)
@@ -117,7 +124,9 @@ void disk_warn_if_full(void)
 		return;
 	left = ((int64_t)fs.f_bfree - atoll(setting("root-blocks") ?: "0")) * (int64_t)fs.f_bsize;
 	if (left < NEARLY_FULL && !has_warned)
-		warnx("warning: the disk is nearly full; start with a larger --disk-size");
+		warnx("warning: the disk is nearly full; %s",
+		      setting("disk-follows") ? "enlarge its volume, and start again" :
+						"start with a larger --disk-size");
 	has_warned = left < (has_warned ? 2 : 1) * NEARLY_FULL;
 }
 
@@ -132,15 +141,17 @@ void disk_report_shortage(void)
 		      "make room on the file system of its data directory");
 }
 
-/* Appends the used and the total bytes to @frame. */
+/* Appends the used bytes to @frame, and then their sum with those that can still be written. */
 void disk_describe(struct ks_frame *frame)
 {
+	uint64_t room = host_room < 0 ? atoll(setting("room") ?: "0") : host_room, used;
 	struct statvfs fs;
 
 	if (statvfs(DISK, &fs))
 		err(1, "cannot get the disk's size");
-	ks_word(frame, "%" PRIu64, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
-	ks_word(frame, "%" PRIu64, (uint64_t)fs.f_blocks * fs.f_frsize);
+	used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+	ks_word(frame, "%" PRIu64, used);
+	ks_word(frame, "%" PRIu64, used + MIN((uint64_t)fs.f_bavail * fs.f_frsize, room));
 }
 
 /* Gives the host the space that was freed shortly before a stop or a crash. */
@@ -160,6 +171,7 @@ void disk_limit(int64_t room)
 	struct statvfs fs;
 	char line[32];
 
+	host_room = room;
 	if (machine == KS_USER_MODE)
 		write_text(LOW_SPACE, room < KS_HOST_LOW ? "1" : "0");
 	if (statvfs(DISK, &fs) || !*read_line(RESERVED, line, sizeof(line)))

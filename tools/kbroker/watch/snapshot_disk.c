@@ -38,11 +38,14 @@ static char *nearest_reachable(const char *dir)
 static void read_space(struct kb_snap_disk *disk, const char *dir)
 {
 	struct statvfs fs;
+	uint64_t reserved;
 
 	if (statvfs(dir, &fs) || !fs.f_blocks)
 		return;
 	disk->sized = true;
-	disk->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	/* As in the percentage of df(1), reserved blocks count neither as used nor as free. */
+	reserved = fs.f_bfree > fs.f_bavail ? fs.f_bfree - fs.f_bavail : 0;
+	disk->size = (fs.f_blocks - reserved) * fs.f_frsize;
 	disk->free = (uint64_t)fs.f_bavail * fs.f_frsize;
 	disk->no_inodes = fs.f_files && !fs.f_favail;
 }
