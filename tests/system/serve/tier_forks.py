@@ -22,9 +22,11 @@ from waits import comes_true, wait_for
 
 PARTITIONS = range(3)
 OFTEN = "--config", "log.retention.check.interval.ms=100"
+# After a rollback, the broker guards against a wrong clock, which delays local.retention.ms.
 CREATE = f"""kbroker topic create h --partitions {len(PARTITIONS)} \
     --config remote.storage.enable=true --config retention.ms=-1 --config local.retention.ms=1000 \
-    --config segment.bytes=65536 --config file.delete.delay.ms=0 --config min.insync.replicas=1"""
+    --config local.retention.bytes=0 --config segment.bytes=65536 --config file.delete.delay.ms=0 \
+    --config min.insync.replicas=1"""
 ALONE_PORT, CLONE_PORT = 9192, 9292
 DISK = "/var/lib/kbroker"
 
@@ -295,9 +297,6 @@ class Site:
 
 
 def standalone(chance):
-    """Return a broker whose store is a directory.
-
-    It keeps running between its faults, because a long pause would delay its retention as long.
-    """
+    """Return a broker whose store is a directory."""
     place = directory("alone-store")
     return Site(chance, "alone", (ALONE_PORT,), "256M", ("--remote-storage", place), place)
