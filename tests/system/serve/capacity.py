@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A disk follows the size of a file system that it has to itself, and tells its true capacity."""
+import json
 import os
 import re
 import shutil
@@ -7,6 +8,7 @@ import signal
 from pathlib import Path
 
 from serve_clients import Ledger, metrics
+from serve_hosts import Node, new_token, start_all
 from serve_lib import (AS_USER, HOME, MIB, PATIENCE, UID, Broker, Launcher, call, directory, ends,
                        processes, run, sh)
 from tap import equal, say, skip
@@ -131,13 +133,28 @@ def reporting():
     ends("it stops", launcher.end(signal.SIGTERM), 0, "cleanly")
 
 
+def fourth_node():
+    token = new_token()
+    nodes = [Node(number, token) for number in (1, 2, 3, 4)]
+    nodes[3].data = volume("fourth", GIB)
+    start_all(nodes[:3], "--topic", "t:8")
+    start_all(nodes[3:])
+    wait_for(lambda: len(nodes[0].brokers()) == 4, PATIENCE)
+    added = set(nodes[0].brokers()) - {each["id"] for each in nodes[0].partition()["replicas"]}
+    result = nodes[0].exec("kbroker", "cluster", "rebalance")
+    partitions = json.loads(nodes[0].kcat("-LJt", "t"))["topics"][0]["partitions"]
+    say(not result[0] and any(each["id"] in added for partition in partitions
+                              for each in partition["replicas"]),
+        "a fourth node on a small volume gets replicas", *result, partitions)
+
+
 def with_loop_devices():
     try:
         volume("probe", 16 * MIB)
     except RuntimeError:
         skip("volumes", "only root can mount them, and only with loop devices")
         return ()
-    return following, given_size, limits, sharing
+    return following, given_size, limits, sharing, fourth_node
 
 
 os.chdir(HOME)

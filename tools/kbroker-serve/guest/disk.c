@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <inttypes.h>
 #include <linux/fs.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -39,9 +40,14 @@ static int disk_ioctl(unsigned long request, void *arg)
 /* After it has fetched the superblock from a backup, e2fsck may need another run. */
 static void repair(void)
 {
-	for (int i = 0; i < 2; i++)
-		if (run(ARGV("e2fsck", "-fy", DEVICE)) < FSCK_FAILED)
+	for (int i = 0; i < 2; i++) {
+		int status = run(ARGV("e2fsck", "-fy", DEVICE));
+
+		if (status < FSCK_FAILED)
 			return;
+		if (status == 128 + SIGKILL)
+			errx(1, "the repair needs more memory; give a larger --memory");
+	}
 	errx(1, "the disk cannot be repaired; restore a backup into a new directory");
 }
 
