@@ -61,8 +61,17 @@ end_package()
 }
 
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
-launcher_libraries() { libraries_of "$launcher" "${emulator[@]}"; }
 image_libraries() { libraries_of "${image_programs[@]}"; }
+
+# launcher_libraries: also the one that it loads on demand for --probe-port
+launcher_libraries()
+{
+	local http
+
+	http=$(find_library libmicrohttpd.so.12) || kb_die "the library libmicrohttpd is missing"
+	echo "$http"
+	libraries_of "$launcher" "$http" "${emulator[@]}"
+}
 
 # plain_tar ARGUMENT...: tar without the builder's user, times and order
 plain_tar()

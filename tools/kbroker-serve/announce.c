@@ -182,7 +182,8 @@ static void print_banner(const struct ks_plan *plan, const struct ks_frame *read
 void ks_announce(const struct ks_plan *plan, const struct ks_frame *ready, bool by_port,
 		 bool print)
 {
-	const char *token = kb_disarm(ready->body);
+	/* The guest does not send a token that the user has given. */
+	const char *token = *ready->body ? kb_disarm(ready->body) : NULL;
 	int systemd = kt_notify_connect();
 
 	queue_status(plan, token, by_port, true);

@@ -373,6 +373,19 @@ void ks_confine_network(bool connects, int dialer)
 	free(resolver);
 }
 
+void ks_confine_probes(void)
+{
+	scmp_filter_ctx filter = new_filter();
+
+	check(kt_sandbox_keep(0));
+	if (landlock_abi() > 0)
+		enforce(new_rules());
+	allow(filter, "accept4 epoll_ctl epoll_wait epoll_pwait");
+	allow_if(filter, SCMP_SYS(sendmsg), LACKS(2, MSG_FASTOPEN));
+	check(seccomp_load(filter));
+	seccomp_release(filter);
+}
+
 #define TO_ALLOW	"allow it in the container's seccomp profile, or in the service's " \
 			"SystemCallFilter="
 #define TO_NATIVE	"use the image or package for this machine's own processor, on a " \

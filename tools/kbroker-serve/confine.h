@@ -27,6 +27,8 @@ void ks_confine_disk(void);
  * @dialer: the socket over which it can pass them to the kernel, or -1
  */
 void ks_confine_network(bool connects, int dialer);
+/** ks_confine_probes() - confine this process to its sockets, and to the clients of those */
+void ks_confine_probes(void);
 
 /** ks_confine_check() - fail if the machine of @plan cannot have its seccomp filters */
 int ks_confine_check(const struct ks_plan *plan);

@@ -25,6 +25,7 @@
 #include "machine.h"
 #include "page.h"
 #include "names.h"
+#include "probes.h"
 #include "process.h"
 #include "remote.h"
 #include "serve/program.h"
@@ -86,6 +87,7 @@ static void end(struct launcher *l, int status)
 
 static void stop(struct launcher *l)
 {
+	ks_probes_stopping();
 	/* A repair is not interrupted; ready() comes back here. */
 	if (l->phase == STARTING && kb_opt_has("fsck")) {
 		kb_remark("the broker stops after the repair; another signal stops it at once");
@@ -323,6 +325,7 @@ static void ready(struct launcher *l, const struct ks_frame *frame)
 		return;
 	}
 	ks_directory_link(&l->plan, &l->dir);
+	ks_probes_running(&l->plan);
 	ks_announce(&l->plan, frame, l->dir.link, !l->argv);
 	if (l->argv && l->plan.machine == KS_EMULATED && !kb.quiet)
 		kb_remark("the broker runs in an emulated virtual machine, which is slow");
@@ -388,6 +391,8 @@ static void take_frame(struct launcher *l)
 		l->wants_time = true;
 	else if (frame.kind == KS_KEY_REFUSED)
 		ks_keys_refused();
+	else if (frame.kind == KS_STATUS || frame.kind == KS_READINESS)
+		ks_probes_take(&frame);
 	else if (frame.kind == KS_EXIT)
 		exited(l, frame.body[0]);
 	free(frame.body);
@@ -406,6 +411,7 @@ static void supervise(struct launcher *l, int signals)
 			{ signals, POLLIN },
 			{ l->machine.gate, POLLIN },
 			{ ks_control_is_empty() ? ks_keys_fd() : -1, POLLIN },
+			{ ks_probes_fd(), POLLIN },
 		};
 		struct ks_frame keys;
 
@@ -436,6 +442,9 @@ static void supervise(struct launcher *l, int signals)
 		if ((l->phase == RUNNING || (l->phase == STARTING && l->has_peers)) &&
 		    ks_control_is_empty() && kb_mono_ms() - l->watched_ms >= WATCH_MS)
 			watch(l);
+		if (fds[5].revents)
+			ks_probes_ask();
+		ks_probes_tick();
 	}
 }
 
@@ -470,29 +479,39 @@ static int check_command(const char *first)
 			first);
 }
 
-int kb_serve_run(int argc, char **argv)
+static int run(struct launcher *l)
 {
-	static struct launcher l;
 	int signals, ret;
 
-	ks_fill_standard_descriptors();
-	l.argv = argc ? argv : NULL;
-	ret = (argc ? check_command(argv[0]) : KB_OK) ?: ks_cluster_read(&l.plan) ?:
-	      ks_machine_find(&l.machine, &l.plan) ?: ks_plan_read(&l.plan) ?:
-	      ks_cluster_queue(&l.plan) ?: ks_confine_check(&l.plan);
+	ret = ks_page_read() ?: ks_cluster_read(&l->plan) ?:
+	      ks_machine_find(&l->machine, &l->plan) ?: ks_plan_read(&l->plan) ?:
+	      ks_cluster_queue(&l->plan) ?: ks_confine_check(&l->plan);
 	if (ret != KB_OK)
 		return ret;
 	signals = catch_signals();
-	if (ks_directory_open(&l.plan, &l.dir))
+	if (ks_directory_open(&l->plan, &l->dir))
 		return KB_REFUSED;
-	l.status = start(&l);
-	if (l.status == KB_OK)
-		supervise(&l, signals);
-	ks_machine_kill(&l.machine);
+	l->status = start(l);
+	if (l->status == KB_OK)
+		supervise(l, signals);
+	ks_probes_stopping();
+	ks_machine_kill(&l->machine);
 	/* After its own end a command may leave a daemon, as a build tool does. */
-	if (l.command)
+	if (l->command)
 		ks_kill_children();
-	ks_disk_close(&l.disk);
-	ks_directory_close(&l.plan, &l.dir);
-	return l.status;
+	ks_disk_close(&l->disk);
+	ks_directory_close(&l->plan, &l->dir);
+	return l->status;
+}
+
+int kb_serve_run(int argc, char **argv)
+{
+	static struct launcher l;
+	int ret;
+
+	ks_fill_standard_descriptors();
+	l.argv = argc ? argv : NULL;
+	ret = (argc ? check_command(argv[0]) : KB_OK) ?: ks_probes_start(&l.plan) ?: run(&l);
+	ks_probes_end();
+	return ret;
 }

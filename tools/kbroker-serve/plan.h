@@ -74,6 +74,7 @@ struct ks_cluster {
  * @listener_count: their number
  * @web: the web page's addresses; there are none without the page
  * @web_port: its port; 0 stands for a free one until it is bound
+ * @probe_port: --probe-port, or 0
  * @shares: the real paths of --share and --remote-storage, and a NULL
  * @host_files: --host-files
  * @outbound: --outbound, or the remote storage is in S3
@@ -91,6 +92,7 @@ struct ks_plan {
 	size_t listener_count;
 	struct ks_addresses web;
 	uint16_t web_port;
+	uint16_t probe_port;
 	char **shares;
 	bool host_files;
 	bool outbound;

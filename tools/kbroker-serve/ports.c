@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -151,9 +152,64 @@ static void wait_for_requests(const struct ks_forwards *forwards)
 			   sizeof(int));
 }
 
+/* The probes' port is open before the listeners are read, so it cannot take their addresses. */
+static int read_bind(struct ks_addresses *at)
+{
+	const char *text = kb_opt_get("bind") ?: getenv("KBROKER_SERVE_BIND") ?: "127.0.0.1";
+	struct kb_listeners found = { 0 };
+	struct kbd_address_parts parts;
+
+	if (!kbd_address_split(text, &parts) || parts.port || !text[strspn(text, "0123456789")])
+		return kb_usage("--bind: '%s' is not an address like 0.0.0.0; --port sets the port",
+				text);
+	if (*text != '[' && strchr(text, ':'))
+		text = kb_asprintf("[%s]", text);
+	kb_is_launcher = true;
+	if (kb_listeners_describe(&found, text))
+		return KB_USAGE;
+	for (; at->count < found.count && at->count < KS_ADDRESSES_MAX; at->count++)
+		at->list[at->count] = kb_strdup(found.list[at->count].address);
+	/* Clients try both addresses of "localhost". */
+	if (at->count == 1 && !strcmp(at->list[0], "127.0.0.1") && !kb_try_listen("::1", 0))
+		at->list[at->count++] = "::1";
+	return KB_OK;
+}
+
+int ks_ports_open_to_probes(const struct ks_plan *plan, struct ks_forwards *sockets)
+{
+	struct ks_addresses at = { 0 };
+	uint16_t port;
+	int ret = read_bind(&at) ?:
+		  take_port(sockets, &at, 1, plan->probe_port, &port, "--probe-port");
+
+	if (ret != KB_OK)
+		return ret;
+	wait_for_requests(sockets);
+	for (size_t i = 0; i < sockets->count; i++)
+		if (listen(sockets->list[i].fd, SOMAXCONN))
+			return in_use(port, "--probe-port");
+	return KB_OK;
+}
+
+static int check_probe_port(const struct ks_plan *plan)
+{
+	int port = plan->probe_port;
+	bool is_taken = plan->web.count && port == plan->web_port;
+
+	for (size_t n = 0; n < plan->listener_count; n++) {
+		int first = plan->listeners[n].end.port;
+
+		is_taken |= first && port >= first && port < first + plan->nodes;
+	}
+	if (!port || (!is_taken && ks_port_audience(plan, port) != KS_PEERS))
+		return KB_OK;
+	return kb_usage("port %d is needed twice: give the probes another one with %s", port,
+			"--probe-port or KBROKER_SERVE_PROBE_PORT");
+}
+
 int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards)
 {
-	int ret = KB_OK;
+	int ret = check_probe_port(plan);
 
 	for (size_t n = 0; n < plan->listener_count; n++) {
 		struct ks_listener *listener = &plan->listeners[n];

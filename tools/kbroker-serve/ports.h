@@ -32,6 +32,8 @@ enum ks_audience ks_port_audience(const struct ks_plan *plan, uint16_t port);
 
 void ks_forwards_add(struct ks_forwards *forwards, int fd, int node, uint16_t port);
 
+/** ks_ports_open_to_probes() - listen on --probe-port; this needs no other part of @plan */
+int ks_ports_open_to_probes(const struct ks_plan *plan, struct ks_forwards *sockets);
 /** ks_ports_bind() - bind the ports of @plan, and note their numbers there */
 int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards);
 /** ks_ports_open_to_peers() - listen on the ports of --cluster */

@@ -2,6 +2,7 @@
 /* "kbroker serve ready": the host's side of guest/readiness.c. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "boot_files.h"
@@ -9,6 +10,7 @@
 #include "cli/first_error.h"
 #include "client.h"
 #include "process.h"
+#include "ready.h"
 #include "serve/program.h"
 
 /* The time for an answer. A broker that is starting gives none until its ports are open. */
@@ -54,10 +56,34 @@ static json_t *explain_silence(int err)
 	return NULL;
 }
 
+/* Returns the report in the guest's answer, or NULL if that has none. */
+static json_t *read_answer(int status, const char *text)
+{
+	json_t *nodes = json_loads(text, 0, NULL);
+
+	if (!status && json_array_size(nodes))
+		return sum_up(nodes);
+	json_decref(nodes);
+	if (status == KS_IS_STOPPING || status > 128)
+		return without_nodes("stopping", "it is stopping");
+	return NULL;
+}
+
+bool ks_ready_word(int status, const char *text, char *word, size_t size)
+{
+	json_t *report = read_answer(status, text);
+	const char *found = json_string_value(json_object_get(report, "readiness")) ?: "unknown";
+	bool is_ready = kb_ready_is(report);
+
+	snprintf(word, size, "%.*s", (int)strspn(found, "abcdefghijklmnopqrstuvwxyz-"), found);
+	json_decref(report);
+	return is_ready;
+}
+
 static json_t *ask_guest(bool detailed, int left_ms)
 {
 	struct ks_frame request = { KS_READINESS };
-	json_t *nodes;
+	json_t *report;
 	char *text;
 	int status;
 
@@ -65,16 +91,13 @@ static json_t *ask_guest(bool detailed, int left_ms)
 	kb_errors_mute(true);
 	status = ks_client_collect(&request, MAX(left_ms, answer_ms), &text);
 	kb_errors_mute(false);
-	nodes = json_loads(text, 0, NULL);
+	report = read_answer(status, text);
 	free(request.body);
 	free(text);
-	if (!status && json_array_size(nodes))
-		return sum_up(nodes);
-	json_decref(nodes);
+	if (report)
+		return report;
 	if (status < 0)
 		return explain_silence(kb_first_errno());
-	if (status == KS_IS_STOPPING || status > 128)
-		return without_nodes("stopping", "it is stopping");
 	kb_fail(EOPNOTSUPP, "if it runs an older version, restart it",
 		"the running broker cannot report its readiness");
 	return NULL;

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,11 +22,9 @@
 #define HOST_PATH KS_PREFIX "/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:" KS_PREFIX "/base"
 #define FILL_TRIES 3
 
-static int control;
-static pid_t starter, stopper, restarter;
+static int control, reports = -1;
+static pid_t starter, stopper, restarter, prober;
 static bool daemon_has_died;
-
-/* ---- the start and the stop ---- */
 
 static pid_t in_child(void (*step)(void))
 {
@@ -37,6 +36,40 @@ static pid_t in_child(void (*step)(void))
 	}
 	return pid;
 }
+
+/* ---- the readiness for the launcher's probes ---- */
+
+static void print_readiness(void)
+{
+	dup2(reports, STDOUT_FILENO);
+	dup2(reports, STDERR_FILENO);
+	/* When memory runs out, this goes before the daemons. */
+	write_text("/proc/self/oom_score_adj", "1000");
+	readiness_print(false);
+}
+
+static void probed(int status)
+{
+	char body[KS_INPUT_MAX];
+	ssize_t len = pread(reports, body + 1, sizeof(body) - 1, 0);
+
+	body[0] = status;
+	ks_send(control, KS_READINESS, body, len < 0 ? 1 : 1 + len);
+	close(reports);
+	reports = -1;
+	prober = 0;
+}
+
+/* The launcher asks again only after the answer. */
+static void probe(void)
+{
+	reports = memfd_create("reports", MFD_CLOEXEC);
+	prober = reports < 0 ? -1 : in_child(print_readiness);
+	if (prober < 0)
+		probed(1);
+}
+
+/* ---- the start and the stop ---- */
 
 static void run_setup(void)
 {
@@ -107,7 +140,7 @@ static void started(int status)
 	starter = 0;
 	output_flush();
 	read_line(WEB_TOKEN, token, sizeof(token));
-	ks_word(&frame, "%s", token);
+	ks_word(&frame, "%s", setting("web-token") ? "" : token);
 	disk_describe(&frame);
 	ks_send(control, frame.kind, frame.body, frame.len);
 	free(frame.body);
@@ -153,6 +186,8 @@ static void reap(int signals)
 			stopped(status);
 		else if (child.si_pid == restarter)
 			restarter = 0;
+		else if (child.si_pid == prober)
+			probed(status);
 		else if (status && (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd") ||
 				    !strcmp(name, "kbroker-tokend")))
 			daemon_has_died = true;
@@ -199,6 +234,12 @@ static void obey(struct ks_frame frame)
 		break;
 	case KS_SOCKET:
 		network_add_socket(&frame);
+		break;
+	case KS_STATUS:
+		ks_send(control, KS_STATUS, NULL, 0);
+		break;
+	case KS_READINESS:
+		probe();
 		break;
 	case KS_STOP:
 		stopper = in_child(brokers_stop);

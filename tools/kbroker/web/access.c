@@ -30,13 +30,12 @@ static int make_token(char *token)
 	return KB_OK;
 }
 
-/* A token may contain only characters that are valid in cookies and headers. */
 static int check_token(const char *token, const char *path)
 {
-	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/=";
 	size_t len = strlen(token);
 
-	if (len >= KB_WEB_TOKEN_MIN && len <= KB_WEB_TOKEN_MAX && !token[strspn(token, allowed)])
+	if (len >= KB_WEB_TOKEN_MIN && len <= KB_WEB_TOKEN_MAX &&
+	    !token[strspn(token, KB_WEB_TOKEN_CHARACTERS)])
 		return KB_OK;
 	return kb_fail(EINVAL, "delete the file to get a new token",
 		       "%s has no token: it must be one line of %d to %d letters, digits and '-._~+/='", path,

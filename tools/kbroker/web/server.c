@@ -473,7 +473,8 @@ static enum MHD_Result answer(const struct request *req, const char *url, const 
 					  kb_web_files[i].len);
 	if (!kb_web_has_token(req->server->access, &req->client))
 		return refuse(req, MHD_HTTP_UNAUTHORIZED, kb.via ?
-			      "log in with the token that 'kbroker-serve status' prints\n" :
+			      "log in with the token; 'kbroker-serve status' prints it, "
+			      "unless the start was given one\n" :
 			      "log in with the token\n");
 	for (i = 0; i < ARRAY_SIZE(documents); i++)
 		if (!strcmp(url, documents[i].url))

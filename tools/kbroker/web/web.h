@@ -26,6 +26,9 @@ struct kb_web_library;
 /* Minimum and maximum length of a token */
 #define KB_WEB_TOKEN_MIN	16
 #define KB_WEB_TOKEN_MAX	128
+/* A token may contain only characters that are valid in cookies and headers. */
+#define KB_WEB_TOKEN_CHARACTERS \
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/="
 
 /** enum kb_web_scrapers - the clients that may read /metrics without the token */
 enum kb_web_scrapers {
