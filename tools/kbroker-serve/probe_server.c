@@ -137,7 +137,8 @@ static enum MHD_Result answer_readiness(struct MHD_Connection *conn)
 	int64_t now = kb_mono_ms();
 
 	if (news.phase != KS_PROBE_RUNNING)
-		return judge(conn, false, news.phase == KS_PROBE_STARTING ? "starting" : "stopping");
+		return judge(conn, false,
+			     news.phase == KS_PROBE_STARTING ? "starting" : "stopping");
 	if (!asked_ms && !client->has_waited && now - news.answered_ms >= SHARED_MS) {
 		asked_ms = now;
 		send(channel, "?", 1, MSG_DONTWAIT);

@@ -4,7 +4,7 @@
  * the guest, because a session could do anything there. So the launcher asks process 1 for it:
  *
  *	KS_STATUS	comes back at once, which shows that the kernel runs.
- *	KS_READINESS	comes back with the exit status as one byte, and the output of such a session.
+ *	KS_READINESS	comes back with a session's exit status as one byte, and its output.
  *
  * Without that option, these functions do nothing.
  */
