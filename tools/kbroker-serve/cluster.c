@@ -25,7 +25,7 @@
 #define BROKER_PORT	9095
 
 /* The daemons of all nodes as HOST:PORT */
-static char *peers[KS_PEERS_MAX];
+static char *peers[KS_PEERS_MAX + 1];
 static size_t peer_count;
 
 /* ---- addresses ---- */
@@ -118,6 +118,20 @@ int ks_cluster_read(struct ks_plan *plan)
 	return ret;
 }
 
+/* KBROKER_SERVE_JOIN does not count here: a node's list may be older than other nodes. */
+int ks_cluster_read_list(char ***addresses)
+{
+	const char *list = kb_opt_get("join") ?: "";
+	char *item, *host = NULL;
+	int ret = KB_OK;
+	int64_t port;
+
+	for (; ret == KB_OK && (item = kb_file_item(list, &list)); free(item))
+		ret = parse("--join", item, &host, &port) ?: add_peer(host, port);
+	*addresses = peers;
+	return ret ?: peer_count ? KB_OK : kb_usage("--join must list the nodes that stay");
+}
+
 /* ---- KRaft ---- */
 
 #define COMBINED "remove the dedicated controllers; give each broker " \
@@ -190,11 +204,21 @@ int ks_cluster_take_voters(struct ks_plan *plan, const char *voters, const char 
 
 #define NEW_TOKEN "'kbroker-serve token' prints a new one; give the same to all nodes"
 
-static int queue_token(void)
+/* No cluster can have the id zero, but any 64 letters and digits are a token. */
+static void avoid_zero_id(struct kb_setup *setup)
+{
+	static const unsigned char zero[KB_UUID_SIZE];
+
+	if (memcmp(setup->token.cluster, zero, sizeof(zero)))
+		return;
+	setup->token.cluster[6] = 0x40;
+	setup->token.cluster[8] = 0x80;
+}
+
+int ks_cluster_read_token(struct kb_setup *setup)
 {
 	const char *path = ks_option("token-file", TOKEN "_FILE");
 	char *variable = getenv(TOKEN), *raw, *text;
-	struct kb_setup setup;
 	size_t size, len;
 
 	raw = path ? kt_file_read(ks_expand_home(path), TOKEN_FILE_MAX, &size) :
@@ -217,9 +241,24 @@ static int queue_token(void)
 	if (!*text && !path)
 		return kb_fail(EINVAL, NEW_TOKEN, "a cluster of %zu nodes needs a token in %s",
 			       peer_count, TOKEN " or --token-file");
-	if (!kbr_base64_parse(text, &setup.token, sizeof(setup.token)))
+	if (!kbr_base64_parse(text, &setup->token, sizeof(setup->token)))
 		return kb_fail(EINVAL, NEW_TOKEN, "%s has no token, and a passphrase will not do",
 			       path ?: TOKEN);
+	avoid_zero_id(setup);
+	explicit_bzero(raw, size);
+	free(raw);
+	return KB_OK;
+}
+
+static int queue_token(void)
+{
+	struct kb_setup setup;
+	char text[KBR_BASE64_LEN(sizeof(setup.token)) + 1];
+	int ret = ks_cluster_read_token(&setup);
+
+	if (ret != KB_OK)
+		return ret;
+	kbr_base64_print(&setup.token, sizeof(setup.token), text);
 	ks_control_set("cluster-token", "%s", text);
 	kbr_base64_print(setup.token.cluster, sizeof(setup.token.cluster), text);
 	ks_control_set("cluster-id", "%s", text);
@@ -227,8 +266,7 @@ static int queue_token(void)
 		sprintf(setup.name + 2 * i, "%02x", setup.token.secret[i]);
 	ks_control_set("cluster-secret", "%s", setup.name);
 	explicit_bzero(&setup, sizeof(setup));
-	explicit_bzero(raw, size);
-	free(raw);
+	explicit_bzero(text, sizeof(text));
 	return KB_OK;
 }
 

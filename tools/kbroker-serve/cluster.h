@@ -5,6 +5,8 @@
 
 #include "plan.h"
 
+struct kb_setup;
+
 /** ks_cluster_read() - read --cluster, --join and their variables into @plan->cluster */
 int ks_cluster_read(struct ks_plan *plan);
 
@@ -15,6 +17,12 @@ int ks_cluster_read(struct ks_plan *plan);
  * @roles: process.roles; may be NULL
  */
 int ks_cluster_take_voters(struct ks_plan *plan, const char *voters, const char *roles);
+
+/** ks_cluster_read_list() - read only --join; *@addresses gets each "HOST:PORT", and a NULL */
+int ks_cluster_read_list(char ***addresses);
+
+/** ks_cluster_read_token() - read --token-file or its variables into @setup->token */
+int ks_cluster_read_token(struct kb_setup *setup);
 
 /** ks_cluster_queue() - check the whole @plan, take the token, and tell the guest */
 int ks_cluster_queue(struct ks_plan *plan);

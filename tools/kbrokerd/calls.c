@@ -8,12 +8,14 @@
 #include <string.h>
 
 #include "daemon.h"
+#include "files.h"
 #include "generations.h"
 #include "kbrokerd/health/certs.h"
 #include "kbrokerd/health/checkup.h"
 #include "kbrokerd/health/publish.h"
 #include "kbrokerd/health/reach.h"
 #include "kbrokerd/state/goals.h"
+#include "marker.h"
 #include "outcast.h"
 
 /* Limits of accepted connections, and of their pending requests in total */
@@ -123,6 +125,17 @@ static struct kbd_call *call_find(struct kbd_daemon *daemon, u64 id)
 	return call;
 }
 
+/* The removal of a daemon may fail to be committed, and its broker may then register again. */
+static void note_registration(struct kbd_daemon *daemon, const void *data, size_t len)
+{
+	struct kbd_message msg;
+	char why[KBD_WHY_SIZE];
+
+	if (!kbd_decode(&msg, data, len, why) && !kbd_u32(&msg.attr[KBD_A_ERROR]) &&
+	    kbd_marker_is_set(daemon->conf.dir, KBD_LEFT))
+		kbd_marker_clear(daemon->conf.dir, KBD_LEFT);
+}
+
 void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t len)
 {
 	struct kbd_call *call = call_find(daemon, id);
@@ -131,6 +144,8 @@ void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t
 	if (!call || call->answered)
 		return;
 	if (call->session) {
+		if (call->kind == KBD_REGISTER)
+			note_registration(daemon, data, len);
 		/* The session may be the caller, so defer the response to kbd_calls_work(). */
 		keep(call, data, len);
 		call->answered = true;
@@ -409,6 +424,16 @@ static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 	}
 }
 
+/* Whether this daemon's own log ends with its removal. That of a new member may, for a moment. */
+static bool seems_removed(struct kbd_daemon *daemon)
+{
+	struct kbd_raft_member member;
+
+	return kbd_raft_members_index(daemon->raft) &&
+	       kbd_goals_departed(kbd_controller_state(daemon->ctl), daemon->conf.self.id) &&
+	       !kbd_members_find(daemon, daemon->conf.self.id, &member);
+}
+
 /*
  * A daemon without a controller sends a status request (a "scout") to the other voters in turn. The response shows
  * whether this daemon was removed while it was stopped. The request also lets a controller detect that its own log is
@@ -423,7 +448,9 @@ static void send_scout(struct kbd_daemon *daemon)
 		if (call->scout)
 			return;
 	kbd_begin(&buf, KBD_STATUS);
-	kbd_put_u64(&buf, KBD_A_INDEX, kbd_raft_last(daemon->raft));
+	/* Only a controller that has changed its members after this entry answers. */
+	kbd_put_u64(&buf, KBD_A_INDEX, seems_removed(daemon) ?
+		    kbd_raft_members_index(daemon->raft) - 1 : kbd_raft_last(daemon->raft));
 	kbd_outcast_put_members(daemon, &buf);
 	call_new(daemon, 0, buf.data, buf.len)->scout = true;
 	daemon->scout_ms = uv_now(&daemon->loop);
@@ -444,6 +471,35 @@ static bool lists_daemon(const struct kbd_message *status, s32 id)
 			return true;
 	}
 	return false;
+}
+
+static bool lists_broker(const struct kbd_message *status, s32 id)
+{
+	struct kbd_attr attr, broker[KBD_A_END], peer[KBROKER_A_PEER_MAX + 1];
+	size_t pos = 0;
+
+	while (kbd_each(status->body, status->len, &pos, &attr)) {
+		if (attr.type != KBD_A_BROKER)
+			continue;
+		kbd_open(&attr, broker, KBD_A_END);
+		kbd_open(&broker[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
+		if ((s32)kbd_u32(&peer[KBROKER_A_PEER_ID]) == id)
+			return true;
+	}
+	return false;
+}
+
+/* The brokers in @status are committed, and none can be removed while it has replicas. */
+static void take_scouted(struct kbd_daemon *daemon, const struct kbd_message *status)
+{
+	static const char left[] = "the cluster has removed this node";
+
+	daemon->removed = !lists_daemon(status, daemon->conf.self.id);
+	if (!daemon->removed || daemon->diverged || lists_broker(status, daemon->conf.self.id) ||
+	    kbd_marker_is_set(daemon->conf.dir, KBD_LEFT))
+		return;
+	kbd_marker_set(daemon->conf.dir, KBD_LEFT, left);
+	kbd_log("%s", left);
 }
 
 static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags, const void *data,
@@ -481,7 +537,7 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 	if (msg.attr[KBD_A_PROBE].data)
 		kbd_reach_probe(daemon->reach, kbd_u64(&msg.attr[KBD_A_PROBE]));
 	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))
-		daemon->removed = !lists_daemon(&msg, daemon->conf.self.id);
+		take_scouted(daemon, &msg);
 	kbd_calls_reply(daemon, token, data, len);
 }
 
@@ -669,7 +725,11 @@ void kbd_calls_tick(struct kbd_daemon *daemon)
 			route(daemon, call);
 	}
 	daemon->command_waits = waiting;
-	if (!daemon->raft || !daemon->scout_ms || kbd_raft_leader(daemon->raft, &address) >= 0)
+	/* A removed daemon may go on naming its last controller. */
+	if (!daemon->raft || !daemon->scout_ms ||
+	    (kbd_raft_leader(daemon->raft, &address) >= 0 &&
+	     (!kbd_goals_departed(kbd_controller_state(daemon->ctl), daemon->conf.self.id) ||
+	      kbd_marker_is_set(daemon->conf.dir, KBD_LEFT))))
 		daemon->scout_ms = now;
 	if ((waiting || now - daemon->scout_ms >= SCOUT_MS) && daemon->raft && !daemon->leads && !daemon->removed)
 		send_scout(daemon);

@@ -152,6 +152,7 @@ bool hosts_check_disk(void);
 void hosts_start(void);
 void hosts_opened(void);
 void hosts_with_controller(void (*step)(void));
+bool hosts_is_returning(void);
 void hosts_hand_over(void);
 
 /* brokers.c */

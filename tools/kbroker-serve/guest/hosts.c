@@ -6,19 +6,23 @@
  * The listener that "cluster init" and "join" add is only for other brokers, and requires SASL.
  */
 #include <err.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/clock.h"
 #include "guest.h"
+#include "kbrokerd/files.h"
 
 #define LOGS		DISK "/node1"
 #define DAEMON		DISK "/daemon1"
@@ -26,7 +30,13 @@
 #define MADE_EMPTY	DISK "/made-for-cluster"
 /* The node has seen its cluster with enough brokers. */
 #define FORMED		DISK "/formed"
+/* The node has left, and its directories are being moved here. */
+#define LEAVING		DISK "/leaving"
 #define OPENED		"/run/ports-opened"
+/* "cluster leave" knows a node of --cluster by this file. */
+#define HOST_MARK	"/run/kbroker-host"
+/* The node joins again while its ports are open. */
+#define RETURNING	"/run/returning"
 
 #define REPLICAS	3
 #define RETRY_SECONDS	2
@@ -61,6 +71,11 @@ static bool is_member(void)
 	       *stored(LOGS "/meta.properties", "cluster.id");
 }
 
+bool hosts_is_returning(void)
+{
+	return exists(RETURNING);
+}
+
 bool hosts_own_disk(void)
 {
 	return exists(MADE_EMPTY) || exists(FORMED) || *stored(DAEMON "/daemon.conf", "advertised");
@@ -82,6 +97,8 @@ bool hosts_check_disk(void)
 /* Process 1 sends KS_OPEN for these signals, and calls hosts_opened() after the answer. */
 static void open_ports(bool all)
 {
+	if (hosts_is_returning())
+		return;
 	unlink(OPENED);
 	kill(1, all ? SIGUSR2 : SIGUSR1);
 	while (!exists(OPENED))
@@ -147,6 +164,14 @@ static void equip_broker(void)
 	listeners_add(1);
 }
 
+/* No client must reach a broker that is not a member yet. */
+static void equip_newcomer(void)
+{
+	configs_apply(1);
+	if (!hosts_is_returning())
+		listeners_add(1);
+}
+
 /*
  * Runs @step in a process that lacks three configs. A standalone broker refuses the first one, and
  * the others have values with which it could not become a member.
@@ -191,8 +216,11 @@ static int enter(const char *member, char **output)
 				  "--port", setting("cluster-broker-port"),
 				  "--dir", LOGS, "--daemon-dir", DAEMON, "--sasl",
 				  setting("cluster-tls") ? "--tls" : NULL));
-	int status = run_with_token(argv, output);
+	int status;
 
+	if (setting("rack"))
+		argv = joined(argv, ARGV("--rack", setting("rack")));
+	status = run_with_token(argv, output);
 	/* The loaded modules of a cluster may encrypt only the connections between them. */
 	if (status && strstr(*output, "add --plaintext-clients"))
 		status = run_with_token(joined(argv, ARGV("--plaintext-clients")), output);
@@ -218,7 +246,7 @@ static bool enter_empty(void)
 		member = peers_find(true, &lines);
 		must_run(KBROKER("broker", "start", "--quiet", "--dir", LOGS,
 				 "--id", TEXT("%d", choose_id(lines))));
-		as_standalone(equip_broker);
+		as_standalone(equip_newcomer);
 		if (!enter(member, &output)) {
 			configs_apply(1);
 			warnx(member ? "joined the cluster of %s" : "created the cluster", member);
@@ -269,6 +297,58 @@ static void found_with_records(void)
 	stop_both();
 }
 
+/* ---- a node that has left ---- */
+
+static bool has_records(const char *logs)
+{
+	glob_t found = { 0 };
+	int err = glob(TEXT("%s/*/*.log", logs), GLOB_ERR, NULL, &found);
+	bool some = err && err != GLOB_NOMATCH;
+	struct stat st;
+
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		some |= stat(found.gl_pathv[i], &st) || st.st_size;
+	globfree(&found);
+	return some;
+}
+
+/*
+ * Makes the disk that of an empty node. After a kill, LEAVING tells the next start to go on.
+ * A node that was removed while it was down still has its records, and may be the only one.
+ */
+static void set_aside(void)
+{
+	const char *place = TEXT(DISK "/former-%lld", (long long)time(NULL));
+
+	warnx("this node has left its cluster, so it joins as an empty node");
+	make_dirs(LEAVING);
+	mark(MADE_EMPTY);
+	if ((rename(LOGS, LEAVING "/node") && errno != ENOENT) ||
+	    (rename(DAEMON, LEAVING "/daemon") && errno != ENOENT) ||
+	    (unlink(FORMED) && errno != ENOENT))
+		err(1, "cannot move the node's directories to " LEAVING);
+	sync();
+	if (!has_records(LEAVING "/node"))
+		must_run(ARGV("rm", "-rf", LEAVING));
+	else if (rename(LEAVING, place))
+		err(1, "cannot rename " LEAVING);
+	else
+		warnx("warning: the node's former records stay on its disk\n  %s %s' frees their space",
+		      "if the cluster lacks none, 'kbroker-serve exec rm -r", place);
+	sync();
+}
+
+/* Version 0.6.0 removed the daemon's directory of a node that left, so only the others know. */
+static bool has_left_without_daemon(void)
+{
+	const char *id = stored(LOGS "/meta.properties", "node.id"), *lines;
+
+	return *id && !exists(DAEMON "/daemon.conf") &&
+	       !strcmp(stored(LOGS "/meta.properties", "cluster.id"), setting("cluster-id")) &&
+	       peers_find(false, &lines) && find_line(lines, "daemon", atoi(id), NULL) < 0 &&
+	       find_line(lines, "broker", atoi(id), NULL) < 0;
+}
+
 /* ---- a member ---- */
 
 static void check_membership(void)
@@ -295,9 +375,35 @@ static void check_membership(void)
 		errx(1, "the disk has lost the broker's logs\n  " NEW_DIRECTORY);
 }
 
+/* With no other node in --join, an empty node would found a second cluster. */
+static bool has_left(void)
+{
+	if (!exists(DAEMON "/" KBD_LEFT))
+		return peers_count() > 1 && is_member() && has_left_without_daemon();
+	check_membership();
+	if (peers_count() == 1)
+		errx(1, "this node has left its cluster\n  %s\n  " NEW_DIRECTORY,
+		     "to join it again, list its nodes in --join");
+	return true;
+}
+
+/* The daemon tells the controller when it registers the broker. */
+static void store_rack(void)
+{
+	struct ks_frame lines = { 0 };
+
+	for (char **line = notes_read(DAEMON "/daemon.conf"); *line; line++)
+		if (strncmp(*line, "rack=", 5))
+			ks_word(&lines, "%s", *line);
+	ks_word(&lines, "rack=%s", setting("rack"));
+	notes_write(DAEMON "/daemon.conf", ks_words(&lines));
+}
+
 static void start_member(void)
 {
 	check_membership();
+	if (setting("rack"))
+		store_rack();
 	if (exists(DAEMON "/joining")) {
 		must_run_silently(KBROKER("cluster", "start"));
 		stop_both();
@@ -396,8 +502,11 @@ void hosts_start(void)
 	if (setting("format"))
 		mark(MADE_EMPTY);
 	peers_prepare();
+	write_text(HOST_MARK, "");
 	/* The launcher commits a new disk first, so that no kill can undo a membership. */
 	open_ports(false);
+	if (exists(LEAVING) || has_left())
+		set_aside();
 	if (!is_member() && !exists(MADE_EMPTY))
 		found_with_records();
 	/* enter_empty() erases the logs, so it must never see a disk that came with records. */
@@ -409,6 +518,25 @@ void hosts_start(void)
 		wait_for_brokers();
 }
 
+/* A node that was removed while it was down learns that only from its running daemon. */
+static void return_as_empty(void)
+{
+	write_text(RETURNING, "");
+	stop_both();
+	set_aside();
+	enter_empty();
+	stop_both();
+	start_member();
+	unlink(RETURNING);
+	if (!exists(FORMED))
+		wait_for_brokers();
+}
+
+static bool must_return(void)
+{
+	return exists(DAEMON "/" KBD_LEFT) && peers_count() > 1;
+}
+
 /*
  * Runs @step, which needs a controller. A member must be ready without one, or nodes that are
  * started in turn would wait for each other. @step then runs in the background when there is one.
@@ -418,17 +546,20 @@ void hosts_with_controller(void (*step)(void))
 	int64_t deadline = kt_now_ms() + ACTIVE_MS;
 	pid_t pid;
 
-	for (; kt_now_ms() < deadline; usleep(100000)) {
+	for (; kt_now_ms() < deadline && !must_return(); usleep(100000)) {
 		if (is_active()) {
 			step();
 			return;
 		}
 	}
-	warnx("warning: this node has no controller yet, which needs a majority of the nodes");
+	if (!must_return())
+		warnx("warning: this node has no controller yet, which needs a majority "
+		      "of the nodes");
 	if (must_fork())
 		return;
-	while (!is_active())
-		sleep(1);
+	for (; !is_active(); sleep(1))
+		if (must_return())
+			return_as_empty();
 	warnx("this node has a controller now");
 	pid = must_fork();
 	if (!pid)

@@ -19,6 +19,12 @@ void readiness_print(bool detailed)
 {
 	char *report;
 
+	/* Its broker is a standalone one for a moment, which would be ready. */
+	if (hosts_is_returning()) {
+		puts("[{\"ready\": false, \"readiness\": \"starting\", "
+		     "\"message\": \"it is joining its cluster again\"}]");
+		return;
+	}
 	for (int node = 1; node <= nodes; node++) {
 		network_enter(node);
 		run_captured(AT(node, "broker", "ready", "--json", detailed ? NULL : "--quiet"),

@@ -6,7 +6,9 @@
 
 #include "broker/ready.h"
 #include "host/serve_socket.h"
+#include "kbrokerd/files.h"
 #include "kernel/objects.h"
+#include "node/daemon.h"
 
 const struct kb_opt kb_broker_ready_opts[] = { KB_OPTS_READY, { 0 } };
 
@@ -140,6 +142,16 @@ static json_t *report_stopped(const char *cause)
 	return report;
 }
 
+/* The kernel knows only that it has no controller. */
+static void explain_removal(json_t *report)
+{
+	char *dir = kb_daemon_dir();
+
+	if (kb_daemon_has(dir, KBD_LEFT))
+		json_object_update_new(report, kb_ready_report("left", "it has left its cluster"));
+	free(dir);
+}
+
 static json_t *ask_broker(struct kb_nl *nl, bool detailed)
 {
 	struct answer answer = { 0 };
@@ -155,6 +167,8 @@ static json_t *ask_broker(struct kb_nl *nl, bool detailed)
 			"the loaded module is too old to report its readiness");
 	else if (detailed && answer.is_catching_up)
 		add_partitions(nl, &answer);
+	if (json_object_get(answer.report, "node"))
+		explain_removal(answer.report);
 	return answer.report;
 }
 

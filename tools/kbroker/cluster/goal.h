@@ -21,8 +21,9 @@
  * @off: cancel the goal, or switch it off
  * @node: node.id
  * @own: @node is this node
+ * @remote: the command runs on no node, and kb_controller_try() itself waits for a controller
  * @topic: name of a topic
- * @factor: replication factor
+ * @factor: replication factor; in the check of a decommission, how many brokers will stay at most
  * @has_rate: @rate was given
  * @rate: bytes per second and broker; 0 sets no limit
  * @after_ms: how long a node may be silent before its replicas are recreated on other nodes
@@ -34,6 +35,7 @@ struct kb_goal {
 	bool off;
 	uint32_t node;
 	bool own;
+	bool remote;
 	const char *topic;
 	int64_t factor;
 	bool has_rate;

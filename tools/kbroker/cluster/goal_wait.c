@@ -172,6 +172,8 @@ static int give_up(struct waiter *waiter, int err, const char *why)
 static int take_error(struct waiter *waiter, int err)
 {
 	clear_bar(waiter);
+	if (waiter->goal->remote)
+		return give_up(waiter, err, "no controller answers, and the moves need one");
 	if (!waiter->silent_ms) {
 		waiter->silent_ms = kb_mono_ms();
 		kb_remark("waiting for %s", err < 0 ? "this node's daemon" : "a controller");
@@ -201,7 +203,7 @@ int kb_goal_wait(const struct kb_goal *goal, uint64_t index)
 			ret = err ? take_error(&waiter, err) : take_answer(&waiter, &outlook);
 		kb_outlook_free(&outlook);
 	} while (ret == WAITING);
-	if (ret == KB_OK && !kb.json && !kb.quiet)
+	if (ret == KB_OK && !kb.json && !kb.quiet && !goal->remote)
 		printf("done after %s\n", kb_human_span(kb_mono_ms() - began, span));
 	free(waiter.obstacle);
 	return ret;

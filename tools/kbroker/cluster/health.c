@@ -67,7 +67,7 @@ bool kb_health_try_at(uint64_t level, struct kb_health *health)
 	begin_request(&buf, true, health);
 	for (tries = 0; err == EAGAIN && tries < TRIES; tries++) {
 		kb_answer_free(&health->answer);
-		err = kb_daemon_try(&buf, &health->answer);
+		err = kb_controller_try(&buf, &health->answer);
 	}
 	kbd_buf_free(&buf);
 	if (!err)

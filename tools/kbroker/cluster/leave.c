@@ -5,15 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "cluster/commands.h"
 #include "cluster/goal.h"
 #include "cluster/health.h"
 #include "cluster/setup.h"
+#include "kbrokerd/files.h"
 #include "kernel/device.h"
 
 /* How many steps to wait until a broker that has stopped is fenced */
 #define FENCED_STEPS	30
+/* The guest of "kbroker serve --cluster" has this file (guest/hosts.c). */
+#define KB_SERVED_HOST	"/run/kbroker-host"
 
 const struct kb_opt kb_cluster_leave_opts[] = {
 	{ "id", 0, "N", "the node to remove, running or lost (default: this node)" },
@@ -156,6 +160,23 @@ static int shut_down(void)
 	return ret;
 }
 
+/* A node of "kbroker serve --cluster" runs on, or its supervisor would let it join again. */
+static int retire(const struct member *member)
+{
+	char *dir;
+	int ret;
+
+	if (access(KB_SERVED_HOST, F_OK) || member->daemons == 1)
+		return shut_down();
+	dir = kb_daemon_dir();
+	ret = kb_daemon_file_write(dir, KBD_LEFT, "this node has left the cluster\n");
+	if (ret == KB_OK)
+		kb_remark("this node has left the cluster, and can be stopped; %s",
+			  "at its next start, it joins as an empty node");
+	free(dir);
+	return ret;
+}
+
 static int drain(const struct kb_goal *goal, const struct member *member)
 {
 	/* Without a broker, the controller is about to remove the daemon. */
@@ -168,7 +189,12 @@ static int drain(const struct kb_goal *goal, const struct member *member)
 	if (kb_opt_has("no-wait"))
 		return KB_OK;
 	if (goal->own)
-		return shut_down();
+		return retire(member);
+	if (!access(KB_SERVED_HOST, F_OK)) {
+		kb_remark("node %u has left the cluster; at its next start, it joins as an empty node",
+			  goal->node);
+		return KB_OK;
+	}
 	kb_remark("node %u has left the cluster; %s", goal->node, member->fenced ?
 		  "if it comes back, empty the directories of its broker and daemon" :
 		  "run 'kbroker cluster leave' there to stop its broker and daemon");
@@ -239,7 +265,7 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 	ret = remove_node(goal, &member);
 	if (ret == KB_OK && !goal->own)
 		kb_note("node %u has left the cluster", goal->node);
-	return ret == KB_OK && goal->own ? shut_down() : ret;
+	return ret == KB_OK && goal->own ? retire(&member) : ret;
 }
 
 static int stay(struct kb_goal *goal)

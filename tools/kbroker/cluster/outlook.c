@@ -8,6 +8,8 @@
 #define PAUSE_MS	200
 #define PATIENCE_MS	60000
 
+int (*kb_controller_try)(const struct kbd_buf *request, struct kb_answer *answer) = kb_daemon_try;
+
 static void open_answer(struct kb_outlook *outlook)
 {
 	const struct kbd_message *msg = &outlook->answer.msg;
@@ -31,7 +33,7 @@ static int try_patiently(const struct kbd_buf *request, struct kb_answer *answer
 	int64_t end = kb_mono_ms() + PATIENCE_MS;
 
 	for (;;) {
-		int err = kb_daemon_try(request, answer);
+		int err = kb_controller_try(request, answer);
 
 		if ((err != EAGAIN && err != EINPROGRESS) || kb_mono_ms() > end || kb_poll(NULL, 0, PAUSE_MS) < 0)
 			return err;

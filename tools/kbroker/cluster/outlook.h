@@ -36,6 +36,9 @@ struct kb_outlook {
 	const char *obstacle;
 };
 
+/* Sends the requests for outlooks, goals and health. It is kb_daemon_try() on a node. */
+extern int (*kb_controller_try)(const struct kbd_buf *request, struct kb_answer *answer);
+
 /* outlook.c; the caller always frees the result of the first three functions */
 
 /** kb_outlook_ask() - like kb_daemon_ask(), but wait for a controller that is new or still collecting log sizes */

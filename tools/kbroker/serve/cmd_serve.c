@@ -80,6 +80,15 @@ static const struct kb_opt token_opts[] = {
 	{ 0 }
 };
 
+static const struct kb_opt shrink_opts[] = {
+	{ "join", 0, "HOST[:PORT],...", "addresses of the nodes that stay" },
+	{ "token-file", 0, "FILE",
+	  "file with the cluster token (default: $KBROKER_CLUSTER_TOKEN)" },
+	{ "dry-run", 0, NULL, "name the nodes that would leave, and change nothing" },
+	{ "timeout", 0, "TIME", "how long to wait for a controller (default: 1m)" },
+	{ 0 }
+};
+
 const struct kb_cmd kb_cmds_serve[] = {
 	{ NULL, "[COMMAND...]", "run a broker as a process, until Ctrl-C or until COMMAND exits",
 	  serve_opts, kb_serve_run, true },
@@ -95,5 +104,7 @@ const struct kb_cmd kb_cmds_serve[] = {
 	  which_opts, kb_serve_node },
 	{ "token", NULL, "generate a cluster token for --cluster", token_opts,
 	  kb_serve_token },
+	{ "shrink", NULL, "decommission all nodes of a cluster that --join does not list",
+	  shrink_opts, kb_serve_shrink },
 	{ 0 }
 };

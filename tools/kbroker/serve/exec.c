@@ -42,6 +42,11 @@ int kb_serve_token(int argc, char **argv)
 	return kb_serve_run(argc, argv);
 }
 
+int kb_serve_shrink(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
+
 int kb_serve_inside(char **line, int argc, char **argv)
 {
 	(void)line;

@@ -13,5 +13,6 @@ int kb_serve_ready(int argc, char **argv);
 int kb_serve_advertise(int argc, char **argv);
 int kb_serve_node(int argc, char **argv);
 int kb_serve_token(int argc, char **argv);
+int kb_serve_shrink(int argc, char **argv);
 
 #endif /* KBROKER_TOOL_SERVE_PROGRAM_H */

@@ -11,10 +11,10 @@
 #include "common/hosts.h"
 #include "common/ktls.h"
 #include "handshake.h"
+#include "proof.h"
 
 /* Size limit of a handshake message in bytes; the largest message is a certificate chain. */
 #define MESSAGE_MAX	(64 * 1024)
-#define BINDING_LABEL	"EXPORTER-Channel-Binding"
 
 /**
  * struct kbd_handshake - a TLS handshake in progress
@@ -189,7 +189,8 @@ static int take_result(struct kbd_handshake *hs)
 	if (!chain || !count)
 		return GNUTLS_E_NO_CERTIFICATE_FOUND;
 	kt_ktls_cipher(hs->session, secured->cipher, sizeof(secured->cipher));
-	err = gnutls_prf_rfc5705(hs->session, strlen(BINDING_LABEL), BINDING_LABEL, 0, NULL, sizeof(secured->binding),
+	err = gnutls_prf_rfc5705(hs->session, strlen(KBD_BINDING_LABEL), KBD_BINDING_LABEL, 0, NULL,
+				 sizeof(secured->binding),
 				 (char *)secured->binding) ?: gnutls_x509_crt_init(&secured->certificate);
 	if (err)
 		return err;

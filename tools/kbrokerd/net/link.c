@@ -102,7 +102,7 @@ static int hmac(const void *key, size_t key_len, const void *data, size_t len, u
 
 int kbd_link_key(const void *secret, size_t len, u8 key[32])
 {
-	static const char label[] = "kbrokerd";
+	static const char label[] = KBD_KEY_LABEL;
 
 	return hmac(secret, len, label, sizeof(label) - 1, key);
 }

@@ -37,20 +37,12 @@
 #include "common/hosts.h"
 #include "handshake.h"
 #include "kbrokerd/state/encode.h"
+#include "proof.h"
 
 /* Timeout for connecting and authenticating */
 #define KBD_LINK_MS	3000
 /* A connection ends when data that was sent is not acknowledged in this time */
 #define KBD_SILENCE_MS	3000
-
-/** enum kbd_purpose - the purpose of a connection */
-enum kbd_purpose {
-	KBD_FOR_REQUESTS = 1,	/* frames of rpc.h */
-	KBD_FOR_RAFT,		/* the Raft library's own messages */
-	KBD_FOR_BROKER,		/* handed to the brokers (broker_links.h); only with TLS */
-	KBD_FOR_DISCOVERY,		/* the server sends one frame with the members' addresses (discovery.h) */
-	KBD_FOR_ECHO,		/* level 8: the server returns each frame (echo.h) */
-};
 
 /**
  * struct kbd_generation - the latest state of a node that another one knows (generations.h)

@@ -316,13 +316,19 @@ static bool check_moves(const struct kbd_state *state, const struct kbd_message 
 	return true;
 }
 
-/* Whether broker @id may leave: enough brokers must stay for each topic's replicas, except for internal topics. */
-static bool check_leave(const struct kbd_state *state, s32 id, struct kbd_result *result)
+/*
+ * Whether broker @id may leave: enough brokers must stay for each topic's replicas, except for
+ * internal topics. If @most is not 0, others will leave too, and only so many stay.
+ */
+static bool check_leave(const struct kbd_state *state, s32 id, unsigned int most,
+			struct kbd_result *result)
 {
 	unsigned int staying = kbd_goals_staying(state, id), count;
 	const struct kbd_partition *part;
 	struct kbd_walk walk = { 0 };
 
+	if (most && most < staying)
+		staying = most;
 	if (!staying)
 		return deny(result, EBUSY,
 			    "the last broker cannot leave: to end the cluster, stop broker and daemon and empty their directories");
@@ -343,7 +349,8 @@ static bool check_leave(const struct kbd_state *state, s32 id, struct kbd_result
 	return true;
 }
 
-static bool check_node(const struct kbd_state *state, const struct kbd_goal *goal, struct kbd_result *result)
+static bool check_node(const struct kbd_state *state, const struct kbd_goal *goal, bool is_plan,
+		       struct kbd_result *result)
 {
 	const struct kbd_departed *departed = kbd_goals_departed(state, goal->node);
 	bool leave = goal->kind == KBD_TO_LEAVE;
@@ -356,7 +363,8 @@ static bool check_node(const struct kbd_state *state, const struct kbd_goal *goa
 		return true;
 	if (goal->off)
 		return deny(result, ENOENT, "broker %d is not leaving", goal->node);
-	return check_leave(state, goal->node, result);
+	/* Older daemons ignore the factor, so it must not decide about an entry of the log. */
+	return check_leave(state, goal->node, is_plan ? goal->factor : 0, result);
 }
 
 static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_result *result)
@@ -392,7 +400,7 @@ bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *ms
 		return goal.off || check_moves(state, msg, result);
 	case KBD_TO_LEAVE:
 	case KBD_TO_MAINTAIN:
-		return check_node(state, &goal, result);
+		return check_node(state, &goal, msg->kind == KBD_PLAN, result);
 	case KBD_TO_REPLACE:
 		return check_replace(state, goal.node, result);
 	case KBD_TO_HEAL:
