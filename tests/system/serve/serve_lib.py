@@ -126,7 +126,7 @@ class Launcher:
         """Returns the process that runs the "kernel", the "network" or the "disk"."""
         def roles(pid):
             own = Path(f"/proc/{pid}/comm").read_text().strip().removeprefix("kbroker-")
-            if own in ("network", "disk"):
+            if own in ("network", "disk", "probes"):
                 return {own}
             return {"kernel"} if QEMU else {"kernel", "disk"}
 

@@ -79,6 +79,7 @@ enum ks_kind {
 	KS_KEY_REFUSED = 'K',
 	/* A virtual machine sends this without a body, and gets it back with one. */
 	KS_TIME = 'W',		/* the host's milliseconds since 1970 */
+	/* For probes.h, the launcher sends KS_STATUS and KS_READINESS, and gets them back. */
 
 	/*
 	 * A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them.

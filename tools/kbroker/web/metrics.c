@@ -117,7 +117,8 @@ static void disk_metrics(const struct metrics *m)
 
 	if (!disk->device || !disk->sized)
 		return;
-	family(m, "kbroker_disk_size_bytes", "gauge", "Size of the file system with the logs.");
+	family(m, "kbroker_disk_size_bytes", "gauge",
+	       "Used plus available space of the file system with the logs.");
 	fprintf(m->out, "kbroker_disk_size_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->size);
 	family(m, "kbroker_disk_free_bytes", "gauge", "Space that is left on it.");
 	fprintf(m->out, "kbroker_disk_free_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->free);
