@@ -220,7 +220,7 @@ static int set_goals(void)
 
 		if (!needs_goal(node) || kb_goal_set(&goal, NULL) == KB_OK)
 			continue;
-		/* A topic has just been created, or an older controller has checked only one node. */
+		/* A topic is new, or an older controller has checked only one node. */
 		while (node-- > nodes) {
 			goal = goal_of(node);
 			goal.off = true;
@@ -317,7 +317,7 @@ static int shrink(char *const addresses[], int64_t timeout_ms)
 static void interrupted(int number)
 {
 	static const char text[] =
-		"interrupted; decommissions that have begun go on, and the command can be repeated\n";
+		"interrupted; the cluster goes on, and the command can be repeated\n";
 
 	_exit(write(STDERR_FILENO, text, sizeof(text) - 1) < 0 ? KB_REFUSED : 128 + number);
 }

@@ -32,6 +32,8 @@
 #define FORMED		DISK "/formed"
 /* The node has left, and its directories are being moved here. */
 #define LEAVING		DISK "/leaving"
+/* This log has only a copy of the cluster's topics and configs. */
+#define METADATA	"/__cluster_metadata-0/"
 #define OPENED		"/run/ports-opened"
 /* "cluster leave" knows a node of --cluster by this file. */
 #define HOST_MARK	"/run/kbroker-host"
@@ -307,7 +309,8 @@ static bool has_records(const char *logs)
 	struct stat st;
 
 	for (size_t i = 0; i < found.gl_pathc; i++)
-		some |= stat(found.gl_pathv[i], &st) || st.st_size;
+		if (!strstr(found.gl_pathv[i], METADATA))
+			some |= stat(found.gl_pathv[i], &st) || st.st_size;
 	globfree(&found);
 	return some;
 }
@@ -333,8 +336,8 @@ static void set_aside(void)
 	else if (rename(LEAVING, place))
 		err(1, "cannot rename " LEAVING);
 	else
-		warnx("warning: the node's former records stay on its disk\n  %s %s' frees their space",
-		      "if the cluster lacks none, 'kbroker-serve exec rm -r", place);
+		warnx("warning: the node's former records stay on its disk\n  %s %s'",
+		      "unless the cluster lacks some, run 'kbroker-serve exec rm -r", place);
 	sync();
 }
 

@@ -191,8 +191,8 @@ static int drain(const struct kb_goal *goal, const struct member *member)
 	if (goal->own)
 		return retire(member);
 	if (!access(KB_SERVED_HOST, F_OK)) {
-		kb_remark("node %u has left the cluster; at its next start, it joins as an empty node",
-			  goal->node);
+		kb_remark("node %u has left the cluster; %s", goal->node,
+			  "at its next start, it joins as an empty node");
 		return KB_OK;
 	}
 	kb_remark("node %u has left the cluster; %s", goal->node, member->fenced ?

@@ -12,7 +12,7 @@ enum kbd_purpose {
 	KBD_FOR_REQUESTS = 1,	/* frames of rpc.h */
 	KBD_FOR_RAFT,		/* the Raft library's own messages */
 	KBD_FOR_BROKER,		/* handed to the brokers (broker_links.h); only with TLS */
-	KBD_FOR_DISCOVERY,		/* the server sends one frame with the members' addresses (discovery.h) */
+	KBD_FOR_DISCOVERY,	/* the server sends the members' addresses (discovery.h) */
 	KBD_FOR_ECHO,		/* level 8: the server returns each frame (echo.h) */
 };
 

@@ -318,7 +318,7 @@ static bool check_moves(const struct kbd_state *state, const struct kbd_message 
 
 /*
  * Whether broker @id may leave: enough brokers must stay for each topic's replicas, except for
- * internal topics. If @most is not 0, others will leave too, and only so many stay.
+ * internal topics. If @most is not 0, others will leave too, and only this many stay.
  */
 static bool check_leave(const struct kbd_state *state, s32 id, unsigned int most,
 			struct kbd_result *result)
