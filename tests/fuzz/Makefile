@@ -20,7 +20,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
 COMMAND	:= json s3xml s3ini s3key manifest ledger tier tierobject
-TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token
+TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token jks
 
 INSTRUMENT := -O1 -g -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ENGINE	:= -fsanitize=fuzzer,address,undefined
@@ -55,6 +55,7 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
 	$(BUILD)/tests/fuzz/tokend/token.o
+JKS_ALL	:= $(BUILD)/tools/kbroker-serve/jks.o $(BUILD)/tests/fuzz/serve/jks.o
 
 all: targets $(BUILD)/corpus
 targets: $(TARGETS:%=$(BUILD)/%)
@@ -84,7 +85,9 @@ $(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject $(BUILD)/s3k
 $(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
 $(BUILD)/token: $(TOKEN_ALL)
 $(BUILD)/token: FUZZ_LIBS = $(shell $(PKG_CONFIG) --libs jose)
-$(filter-out %/token,$(TARGETS:%=$(BUILD)/%)): $(OBJECTS)
+$(BUILD)/jks: $(JKS_ALL)
+$(BUILD)/jks: FUZZ_LIBS = $(shell $(PKG_CONFIG) --libs nettle)
+$(filter-out %/token %/jks,$(TARGETS:%=$(BUILD)/%)): $(OBJECTS)
 $(TARGETS:%=$(BUILD)/%):
 	@$(CLANG) $(ENGINE) -o $@ $^ $(FUZZ_LIBS)
 
@@ -124,5 +127,5 @@ clean:
 	rm -rf $(BUILD) $(BUILD)-links
 
 .PHONY: all targets links list check fuzz clean
--include $(TOKEN_ALL:.o=.d)
+-include $(TOKEN_ALL:.o=.d) $(JKS_ALL:.o=.d)
 -include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d) $(COMMAND_ALL:.o=.d)

@@ -22,6 +22,8 @@ static struct copy {
 	void (*convert)(FILE *to, char *text);
 	struct stat sent;
 	bool may_lack;
+	char *(*decode)(void *arg, const char *data, size_t *size);
+	void *arg;
 } *copies;
 static size_t count;
 
@@ -60,6 +62,19 @@ static char *converted(const struct copy *copy, char *text, size_t *size)
 	return converted(copy, NULL, size);
 }
 
+/* Takes over @data, and returns the result, or NULL with errno. */
+static char *decoded(const struct copy *copy, char *data, size_t *size)
+{
+	char *result = copy->decode(copy->arg, data, size);
+
+	free(data);
+	errno = result ? EFBIG : EINVAL;
+	if (*size < KS_BODY_MAX - PATH_MAX)
+		return result;
+	free(result);
+	return NULL;
+}
+
 /* The guest could put a link to any file of the host, or a pipe, in place of a shared file. */
 static char *read_shared(const char *path, size_t *size)
 {
@@ -92,6 +107,11 @@ static bool send_if_changed(struct copy *copy, bool guest_runs)
 	       kt_file_read(copy->path, FILE_MAX, &size);
 	if (copy->convert && (data || copy->may_lack))
 		data = converted(copy, data, &size);
+	if (copy->decode && data) {
+		/* A file that cannot be decoded is not tried again until it changes. */
+		copy->sent = st;
+		data = decoded(copy, data, &size);
+	}
 	if (!data)
 		return false;
 	ks_copies_queue(copy->inside, data, size);
@@ -106,16 +126,14 @@ static void remember(const struct copy *copy)
 	copies[count++] = *copy;
 }
 
-static bool add_converted(const char *path, const char *inside,
-			  void (*convert)(FILE *to, char *text))
+static bool add_copy(struct copy copy)
 {
-	struct copy copy = { .inside = inside, .convert = convert };
 	char *pinned;
 
 	for (size_t i = 0; i < count; i++)
-		if (!strcmp(copies[i].inside, inside))
+		if (!strcmp(copies[i].inside, copy.inside))
 			return true;
-	pinned = ks_shares_pin(path);
+	pinned = ks_shares_pin(copy.path);
 	copy.path = pinned;
 	if (!send_if_changed(&copy, false)) {
 		free(pinned);
@@ -127,7 +145,15 @@ static bool add_converted(const char *path, const char *inside,
 
 static bool add(const char *path, const char *inside)
 {
-	return add_converted(path, inside, NULL);
+	return add_copy((struct copy){ path, inside });
+}
+
+int ks_copies_add_decoded(const char *path, const char *inside,
+			  char *(*decode)(void *arg, const char *data, size_t *size), void *arg)
+{
+	if (!add_copy((struct copy){ path, inside, .decode = decode, .arg = arg }))
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	return KB_OK;
 }
 
 int ks_copies_add_at(const char *path, const char *inside)
@@ -165,7 +191,7 @@ static void put_certificates(FILE *to, char *text)
 int ks_copies_add_authorities(const char *path, const char **inside)
 {
 	*inside = kb_asprintf("/run/public%s", kb_full_path(path));
-	if (!add_converted(path, *inside, put_certificates))
+	if (!add_copy((struct copy){ path, *inside, put_certificates }))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
 	return KB_OK;
 }

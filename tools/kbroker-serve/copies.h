@@ -12,6 +12,15 @@
 int ks_copies_add(const char *path, bool secret, const char **inside);
 /** ks_copies_add_at() - queue a copy of a file under the path @inside */
 int ks_copies_add_at(const char *path, const char *inside);
+/**
+ * ks_copies_add_decoded() - ks_copies_add_at() for what @decode makes of the file, now and later
+ * @path: the file
+ * @inside: the path of the copy
+ * @decode: allocates the result and sets its *size; or it says why not, and returns NULL
+ * @arg: for @decode
+ */
+int ks_copies_add_decoded(const char *path, const char *inside,
+			  char *(*decode)(void *arg, const char *data, size_t *size), void *arg);
 /** ks_copies_add_authorities() - ks_copies_add() for only the certificates of a PEM file */
 int ks_copies_add_authorities(const char *path, const char **inside);
 /** ks_copies_read_authorities() - allocate those certificates, or return NULL and set errno */

@@ -13,7 +13,6 @@
 #include "security.h"
 #include "variables.h"
 
-#define SECRETS		"/etc/kafka/secrets/"
 #define CERTS		"/opt/bitnami/kafka/config/certs/"
 #define MOUNTED_CERTS	"/bitnami/kafka/config/certs/"
 #define OF_A_LISTENER	"ssl.* sasl.* *.sasl.* principal.*"
@@ -161,7 +160,7 @@ static void take_secret(struct kb_server_file *all, const char *variable, const 
 	struct kb_property file = take(all, variable);
 
 	if (file.value)
-		set_default(all, setting, kb_asprintf(SECRETS "%s", file.value), file.origin);
+		set_default(all, setting, kb_asprintf(KS_SECRETS "%s", file.value), file.origin);
 }
 
 static const char *bitnami_file(const char *name, const char *type)

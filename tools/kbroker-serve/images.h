@@ -5,6 +5,9 @@
 
 #include "broker/config_file.h"
 
+/* The images of Apache and Confluent have their stores and the files with passwords here. */
+#define KS_SECRETS	"/etc/kafka/secrets/"
+
 /**
  * ks_images_translate() - replace the images' own variables with Kafka's settings, and queue topics
  * @all: the settings of the variables

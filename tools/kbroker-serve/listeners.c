@@ -19,6 +19,7 @@
 #include "kernel/objects.h"
 #include "listeners.h"
 #include "settings.h"
+#include "stores.h"
 #include "tokens.h"
 
 #define REQUIRE		"listeners.require.authentication="
@@ -239,18 +240,50 @@ static void queue_limits(const struct ks_plan *plan)
 }
 
 /* A container's user often reads a key only in that way, so it is not refused. */
-static void warn_of_key(const struct kb_endpoint *end)
+static void warn_of_key(const char *key)
 {
-	const char *key = kb_tls_option(end, "key") ?: kb_tls_option(end, "certificate");
 	struct stat st;
 
-	if (!stat(key, &st) && st.st_mode & 0004)
+	if (!stat(key, &st) && st.st_mode & 0004 && ks_stores_format(key) == KS_KEYSTORE_OTHER)
 		kb_warn("everybody can read the private key in %s: run 'chmod o-rwx' on it", key);
+}
+
+static int take_file(struct ks_listener *listener, const char *option, const char *path)
+{
+	const struct kb_endpoint *end = &listener->end;
+
+	if (!path)
+		return KB_OK;
+	if (ks_stores_copy(end->name[0] ? end->name : ks_protocol(end), &path,
+			   !strcmp(option, "client-ca")))
+		return KB_REFUSED;
+	ks_word(&listener->options, "--%s=%s", option, path);
+	return KB_OK;
+}
+
+static int take_files(struct ks_listener *listener)
+{
+	const char *certificate = kb_tls_option(&listener->end, "certificate");
+	const char *key = kb_tls_option(&listener->end, "key");
+	enum ks_keystore_format format = ks_stores_format(certificate);
+
+	/* Such a store has its key itself. */
+	if (format == KS_KEYSTORE_PKCS12 || format == KS_KEYSTORE_JKS)
+		key = NULL;
+	warn_of_key(key ?: certificate);
+	/* Beside a file for the key, an encrypted key among the certificates does not count. */
+	if (key && format == KS_KEYSTORE_ENCRYPTED_PEM) {
+		if (ks_copies_add(certificate, true, &certificate))
+			return KB_REFUSED;
+		ks_word(&listener->options, "--certificate=%s", certificate);
+		certificate = NULL;
+	}
+	return take_file(listener, "certificate", certificate) ?: take_file(listener, "key", key) ?:
+	       take_file(listener, "client-ca", kb_tls_option(&listener->end, "client-ca"));
 }
 
 static int take_options(struct ks_listener *listener)
 {
-	static const char *const files[] = { "certificate", "key", "client-ca" };
 	static const char *const words[] = { "client-auth", "principal-rules" };
 	static const char *const mechanisms[] = {
 		"scram-sha-256", "scram-sha-512", "plain", "oauthbearer"
@@ -258,13 +291,8 @@ static int take_options(struct ks_listener *listener)
 	const struct kb_endpoint *end = &listener->end;
 	const char *value;
 
-	for (size_t i = 0; end->tls && i < ARRAY_SIZE(files); i++) {
-		value = kb_tls_option(end, files[i]);
-		if (value && ks_copies_add(value, true, &value))
-			return KB_REFUSED;
-		if (value)
-			ks_word(&listener->options, "--%s=%s", files[i], value);
-	}
+	if (end->tls && take_files(listener))
+		return KB_REFUSED;
 	for (size_t i = 0; end->tls && i < ARRAY_SIZE(words); i++) {
 		value = kb_tls_option(end, words[i]);
 		if (value)
@@ -273,8 +301,6 @@ static int take_options(struct ks_listener *listener)
 	for (size_t i = 0; end->sasl && i < ARRAY_SIZE(mechanisms); i++)
 		if (kb_mechanisms_of(end) & kb_mechanism_parse(mechanisms[i]))
 			ks_word(&listener->options, "--sasl-mechanism=%s", mechanisms[i]);
-	if (end->tls)
-		warn_of_key(end);
 	/* With that option the guest does not warn of a listener whose audience it cannot know. */
 	if (kb_opt_has("listener-user") || !listener->authenticates)
 		ks_word(&listener->options, "--listener-user=%s",
@@ -341,11 +367,11 @@ static int take_listeners(struct ks_plan *plan, const struct kb_listeners *all,
 		plan->listener_count++;
 		listener->end = all->list[i];
 		listener->authenticates = kb_authenticates(&listener->end);
+		ret = check_authentication(&listener->end, text, required) ?:
+		      take_advertised(plan, listener, text, advertised) ?: take_options(listener);
 		/* The nodes of a cluster find each other's listeners by their names. */
 		if (!listener->end.name[0])
 			sprintf(listener->end.name, n ? "HOST%zu" : "HOST", n + 1);
-		ret = check_authentication(&listener->end, text, required) ?:
-		      take_advertised(plan, listener, text, advertised) ?: take_options(listener);
 	}
 	return ret;
 }
@@ -383,6 +409,8 @@ int ks_listeners_read(struct ks_plan *plan)
 	      kb_listeners_of_start(&all) ?: ks_settings_finish(&settings, &all) ?:
 	      queue_configs(plan, takes_tokens(&all)) ?:
 	      take_listeners(plan, &all, &simple, requires_authentication());
+	if (ret == KB_OK)
+		ks_settings_report(&settings);
 	queue_limits(plan);
 	kb.cmd = serve;
 	kb_server_file_free(&settings.file);

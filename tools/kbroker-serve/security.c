@@ -7,6 +7,7 @@
 #include "broker/config_listeners.h"
 #include "common/file.h"
 #include "kbroker.h"
+#include "keystore.h"
 #include "security.h"
 #include "variables.h"
 
@@ -15,8 +16,7 @@
 #define REMOVE		"remove it if the broker may run without that"
 #define UNKNOWN		"%s seems to be about security, and kbroker has no such setting"
 #define MECHANISMS	"it has SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and OAUTHBEARER"
-#define TO_PEM		"'keytool -importkeystore -deststoretype pkcs12' converts JKS to " \
-			"PKCS#12, and 'openssl pkcs12 -nodes' converts that to PEM"
+#define CONVERT		"'keytool -importkeystore -deststoretype pkcs12' converts other stores"
 #define AUTHORIZERS	"StandardAuthorizer org.apache.kafka.*.StandardAuthorizer " \
 			"kafka.security.*.AclAuthorizer kafka.security.*.SimpleAclAuthorizer"
 
@@ -197,17 +197,18 @@ static int check_store(const struct kb_property *prop)
 {
 	size_t size;
 	char *text = kt_file_read(prop->value, STORE_MAX, &size);
-	bool is_pem = text && memmem(text, size, "-----BEGIN", strlen("-----BEGIN"));
-	int err = errno;
+	bool is_known;
 
-	if (!text && !ks_matches_any("*.jks *.p12 *.pfx", prop->value))
-		return kb_fail(err, NULL, "%s: cannot read %s: %s", prop->origin, prop->value,
-			       strerror(err));
+	if (!text)
+		return kb_fail(errno, NULL, "%s: cannot read %s: %s", prop->origin, prop->value,
+			       strerror(errno));
+	is_known = memmem(text, size, "-----BEGIN", strlen("-----BEGIN")) ||
+		   ks_keystore_format(text, size) != KS_KEYSTORE_OTHER;
 	free(text);
-	if (is_pem)
+	if (is_known)
 		return KB_OK;
-	return kb_fail(EINVAL, TO_PEM, "%s: %s is not a PEM file, which kbroker needs",
-		       prop->origin, prop->value);
+	return kb_fail(EINVAL, CONVERT, "%s: %s is neither PEM, PKCS#12 nor JKS", prop->origin,
+		       prop->value);
 }
 
 static bool is_store_in_use(const struct kb_server_file *file, const char *name)

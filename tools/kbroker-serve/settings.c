@@ -15,6 +15,7 @@
 #include "kernel/configs.h"
 #include "security.h"
 #include "settings.h"
+#include "stores.h"
 #include "users.h"
 #include "variables.h"
 
@@ -294,12 +295,14 @@ int ks_settings_read(struct ks_settings *settings, char **configs)
 	int ret = kb_server_file_open(file, NULL);
 
 	file->gather = gather;
+	file->store_flaw = ks_stores_flaw;
 	for (; ret == KB_OK && *configs; configs++)
 		ret = take_option(file, *configs);
 	ret = ret ?: take_variables(settings) ?: ks_security_check(file) ?:
 	      ks_users_take(file, settings->users);
 	if (ret != KB_OK)
 		return ret;
+	ks_stores_take_passwords(file);
 	drop_log_dirs(settings, "log.dirs");
 	drop_log_dirs(settings, "log.dir");
 	return take_id(settings) ?: take_quorum(settings) ?: take_rack(settings) ?:
@@ -312,8 +315,13 @@ int ks_settings_finish(struct ks_settings *settings, const struct kb_listeners *
 	    ks_security_compare(settings->replaced, settings->asked, listeners))
 		return KB_REFUSED;
 	ks_security_remark_plain(&settings->file, listeners);
-	ks_variables_report();
 	if (kb.quiet)
 		ks_control_set("quiet", "1");
 	return KB_OK;
+}
+
+void ks_settings_report(struct ks_settings *settings)
+{
+	ks_stores_report(&settings->file);
+	ks_variables_report();
 }

@@ -58,7 +58,10 @@ struct ks_settings {
 /** ks_settings_read() - turn the file, the variables and @configs into options of "broker start" */
 int ks_settings_read(struct ks_settings *settings, char **configs);
 
-/** ks_settings_finish() - check the settings against the listeners, and name unused ones */
+/** ks_settings_finish() - check the settings against the listeners */
 int ks_settings_finish(struct ks_settings *settings, const struct kb_listeners *listeners);
+
+/** ks_settings_report() - name the passwords and the variables that have no effect */
+void ks_settings_report(struct ks_settings *settings);
 
 #endif /* KBROKER_SERVE_SETTINGS_H */

@@ -146,7 +146,7 @@ def refusals():
                      "com.example.Ldap"}, "HANDLER_CLASS cannot be"),
             (SASL | {"SASL_JAAS_CONFIG": f'{MODULE} user_a="hunter2'}, "CONFIG: cannot create"),
             (SASL | {"CLIENT_USERS": "a,b", "CLIENT_PASSWORDS": "hunter2"}, "one password for"),
-            ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_LOCATION": store}, "LOCATION: .* PEM"),
+            ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_LOCATION": store}, "truncated or corrupt"),
             ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_FILENAME": "k.jks"}, "secrets/k.jks"),
             ({"LISTENERS": "PLAINTEXT://:9092,SSL://:9093"}, "LISTENERS: .* cannot be opened"),
             ({"LOG_RETENTION_HOURS": "1 year"}, "RETENTION_HOURS: .* whole number"),

@@ -29,6 +29,7 @@
  * @own_authority: a TLS listener requests client certificates with its own settings
  * @added: the number of settings that kb_server_file_add() has added
  * @gather: may take over the report of a setting without effect, and then returns true; or NULL
+ * @store_flaw: where stores are converted to PEM, says why a listener cannot use one; or NULL
  */
 struct kb_server_file {
 	char *path;
@@ -46,6 +47,7 @@ struct kb_server_file {
 	bool own_authority;
 	unsigned int added;
 	bool (*gather)(const struct kb_property *prop);
+	const char *(*store_flaw)(const char *listener, const char *path, bool is_truststore);
 };
 
 int kb_server_file_load(struct kb_server_file *file, const char *daemon);

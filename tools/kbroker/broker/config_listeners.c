@@ -11,6 +11,7 @@
 
 #include "broker/config_listeners.h"
 #include "clients/listener.h"
+#include "common/hosts.h"
 #include "kbroker.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
@@ -139,6 +140,54 @@ bool kb_file_is_controllers(const struct kb_server_file *file, const char *name)
 	return found;
 }
 
+/* A truststore alone asks for nothing, as in Kafka, whose brokers need one for each other, too. */
+static bool asks_for_certificates(const struct kb_server_file *file, const struct listener *of)
+{
+	const struct kb_property *prop = setting(file, of, "ssl.client.auth");
+
+	return prop && strcasecmp(prop->value, "none");
+}
+
+static const char *lacks_address(const struct kb_server_file *file, const struct listener *of)
+{
+	char host[KBROKER_HOST_MAX + 1], ip[INET6_ADDRSTRLEN] = "0.0.0.0";
+	char *address = mapped(file, "listeners", of->name, "://");
+	char *given = mapped(file, "advertised.listeners", of->name, "://");
+	bool is_unfilled = given && kb_file_has_placeholder(given);
+	uint16_t port = KB_PORT_TLS;
+	bool is_valid = address && kb_listener_split(address, host, &port);
+
+	free(address);
+	free(given);
+	if (is_unfilled)
+		return "its advertised address has a placeholder";
+	if (!is_valid || (*host && strcmp(host, "*") && kbd_look_up(host, ip)) ||
+	    kb_try_listen(ip, port))
+		return "this machine cannot listen at its address";
+	return NULL;
+}
+
+/*
+ * Up to version 0.6.0, kbroker-serve skipped a file's listener whose keystore had another type than
+ * PEM, and started. So a flaw of such a listener must not fail the start.
+ */
+static const char *lacks_for_store(const struct kb_server_file *file, const struct listener *of)
+{
+	const struct kb_property *listeners = setting(file, &all, "listeners"), *trust;
+	const char *why;
+
+	if (!listeners || listeners->origin)
+		return NULL;
+	why = file->store_flaw(of->name, keystore(file, of)->value, false) ?:
+	      lacks_address(file, of);
+	if (why || !asks_for_certificates(file, of) || kb_opt_has("client-ca"))
+		return why;
+	trust = store(file, of, "ssl.truststore.location", "ssl.truststore.certificates");
+	if (!trust || trust->value[0] == '-')
+		return "ssl.client.auth needs ssl.truststore.location";
+	return file->store_flaw(of->name, trust->value, true);
+}
+
 /* why a listener with TLS cannot be had; NULL: it can */
 static const char *lacks_for_tls(const struct kb_server_file *file, const struct listener *of)
 {
@@ -149,10 +198,12 @@ static const char *lacks_for_tls(const struct kb_server_file *file, const struct
 		return NULL;
 	if (!keys || !keys->value[0])
 		return kb_node_has_certificate(file->daemon) ? NULL : "ssl.keystore.location is not set";
-	if (type && strcasecmp(type->value, "PEM"))
+	if (type && strcasecmp(type->value, "PEM") && !file->store_flaw)
 		return "ssl.keystore.type must be PEM; 'openssl pkcs12 -nodes' converts a PKCS#12 file";
 	/* Kafka takes the text itself, too */
-	return keys->value[0] == '-' ? "ssl.keystore.certificate.chain must be the path of a file" : NULL;
+	if (keys->value[0] == '-')
+		return "ssl.keystore.certificate.chain must be the path of a file";
+	return type && strcasecmp(type->value, "PEM") ? lacks_for_store(file, of) : NULL;
 }
 
 /* the usable mechanisms of sasl.enabled.mechanisms, as kbroker_sasl_mechanism */
@@ -271,14 +322,6 @@ static void take_principal_rules(struct kb_server_file *file, const struct liste
 		kb_file_ignore(file, prop, NO_CERTIFICATES);
 }
 
-/* A truststore alone asks for nothing, as in Kafka, whose brokers need one for each other, too. */
-static bool asks_for_certificates(const struct kb_server_file *file, const struct listener *of)
-{
-	const struct kb_property *prop = setting(file, of, "ssl.client.auth");
-
-	return prop && strcasecmp(prop->value, "none");
-}
-
 static int take_client_auth(struct kb_server_file *file, const struct listener *of)
 {
 	const struct kb_property *trust = store(file, of, "ssl.truststore.location", "ssl.truststore.certificates");
@@ -297,7 +340,7 @@ static int take_client_auth(struct kb_server_file *file, const struct listener *
 			       prop->value);
 	if (!trust && !kb_opt_has("client-ca"))
 		return kb_fail(EINVAL, NULL, "%s=%s needs ssl.truststore.location", prop->name, prop->value);
-	if (type && strcasecmp(type->value, "PEM")) {
+	if (type && strcasecmp(type->value, "PEM") && !file->store_flaw) {
 		kb_file_where(file, type->line);
 		return kb_fail(EINVAL, "'openssl pkcs12 -nokeys' converts a PKCS#12 file", "%s must be PEM, not %s",
 			       type->name, type->value);
