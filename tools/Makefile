@@ -106,6 +106,11 @@ serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o
 SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,sandbox)
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
+# The image's stand-ins for Kafka's tools reach other brokers with kafka-client.
+CLIENT_OBJ := $(patsubst $(TOP)/tools/kafka-client/%.c,$(BUILD)/client-obj/%.o, \
+	$(wildcard $(TOP)/tools/kafka-client/*.c))
+CLIENT	:= $(if $(MIRROR),$(BUILD)/kafka-client)
+
 all: $(DAEMON) $(TLSD) $(TOKEND) $(MIRROR) $(BUILD)/kbroker \
 	$(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
@@ -163,7 +168,18 @@ $(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 	@echo "  CC      $(notdir $@)"
 	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) -MT $@ -c -o $@ $<
 
-serve: all $(BUILD)/kbroker-serve $(BUILD)/serve-init
+serve: all $(BUILD)/kbroker-serve $(BUILD)/serve-init $(CLIENT)
+
+$(BUILD)/kafka-client: $(CLIENT_OBJ) $(BUILD)/obj/cli/properties.o \
+		$(patsubst %,$(BUILD)/daemon/tools/common/%.o,file text)
+	@echo "  LD      $(notdir $@)"
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs rdkafka jansson nettle)
+
+$(BUILD)/client-obj/%.o: $(TOP)/tools/kafka-client/%.c | packages
+	@mkdir -p $(dir $@)
+	@echo "  CC      $(notdir $@)"
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) \
+		-Wno-unused-parameter -MT $@ -c -o $@ $<
 
 $(BUILD)/kbroker-serve: $(SERVE_OBJ) $(filter-out %/serve/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) \
 		$(NETLINK_OBJ) $(ARCHIVES)
@@ -332,5 +348,5 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all serve packages install uninstall check clean FORCE
--include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d) $(TOKEND_OBJ:.o=.d)
+-include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d) $(TOKEND_OBJ:.o=.d) $(CLIENT_OBJ:.o=.d)
 -include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d) $(MIRROR_OBJ:.o=.d)

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
 #
-# What the stand-ins for Kafka's tools share. They work on the broker of their own container, with
-# the command kbroker. The user's words reach it only as arguments.
+# What the stand-ins for Kafka's tools share. They work on the broker of their own container with
+# the command kbroker, and on any other with kafka-client, which has the same commands and output.
+# The user's words reach these only as arguments, and the client's settings only as variables.
 set -uo pipefail
 shopt -s extglob
 
 tool=${0##*/} servers='' words=("$@") option='' name='' value=''
 # Each tool names the command of kbroker that can do more.
 instead=''
+# "remote" is set if the tool acts as a Kafka client. It has to if "needs_client" is set.
+remote='' needs_client='' setting_count=0
+unset "${!KAFKA_CLIENT_SETTING_@}" KAFKA_CLIENT_FILE KAFKA_CLIENT_TEXT
 
 say() { printf '%s: %s\n' "$tool" "$1" >&2; }
 
@@ -27,8 +31,15 @@ lacks()
 		"see 'kbroker-serve ${2:-$instead} --help'"
 }
 
+# become WORD...: replaces the script with that command of kbroker
+become()
+{
+	[ -n "$remote" ] || exec kbroker-serve exec kbroker "$@"
+	exec -a "$tool" /usr/lib/kbroker-serve/image/kafka-client "$servers" "$@"
+}
+
 # kbroker WORD...: leaves the script's input alone
-kbroker() { kbroker-serve exec kbroker "$@" </dev/null; }
+kbroker() { (become "$@") </dev/null; }
 
 # next_option: moves the next word into "option", and fails if there is none
 next_option()
@@ -54,7 +65,7 @@ take()
 take_setting()
 {
 	take value
-	[[ $value = *=* ]] || fail "$option needs NAME=VALUE, not '$value'"
+	[[ $value = *=* ]] || fail "$option needs NAME=VALUE"
 	name=${value%%=*} value=${value#*=}
 }
 
@@ -74,12 +85,17 @@ other_option()
 	esac
 }
 
-# A health check of a listener with passwords has this option.
-skip_command_config()
+# take_client_file: the option's value is a file with the client's settings
+take_client_file()
 {
 	take value
-	say "$value is not read, because this tool acts as the broker's administrator"
+	export KAFKA_CLIENT_FILE=$value
+	# A pipe can be read only once.
+	[[ ! -p $value ]] || { KAFKA_CLIENT_TEXT=$(<"$value"); export KAFKA_CLIENT_TEXT; }
 }
+
+# client_setting NAME VALUE
+client_setting() { export "KAFKA_CLIENT_SETTING_$((setting_count++))=$1=$2"; }
 
 # local_address HOST: prints an address of HOST that belongs to this container
 local_address()
@@ -106,32 +122,72 @@ is_own()
 		IN($ARGS.positional[] + ":" + $port))' --args "${hosts[@]}" <<<"$status" >/dev/null
 }
 
-# connect: ends the script unless --bootstrap-server names this container's broker, and that is
-# ready. It sets "server" to the entry that does.
-connect()
+# find_broker: sets "server" to the entry of --bootstrap-server that is this container's broker, or
+# else sets "remote". It fails with "problem" if only that broker is meant, and is not ready.
+find_broker()
 {
-	local list host port address problem=''
+	local list host port address has_others=''
 
 	IFS=', ' read -ra list <<<"${servers//[\"\']/}"
 	[ ${#list[@]} -gt 0 ] || fail "--bootstrap-server is missing"
-	for server in "${list[@]#*://}"; do
+	list=("${list[@]#*://}") problem=''
+	for server in "${list[@]}"; do
 		[[ $server =~ ^\[?([^]]+)\]?:([0-9]+)$ ]] || fail "'$server' is not HOST:PORT"
 		host=${BASH_REMATCH[1]} port=${BASH_REMATCH[2]}
-		address=$(local_address "$host") || continue
-		problem="no broker is ready at $server"
-		nc -z -w 5 "$address" "$port" 2>/dev/null || continue
-		status=$(kbroker-serve status --json </dev/null 2>/dev/null) &&
-			is_own "$address" "$port" && return
-		problem="$server is not a listener of a running broker of this container"
+		# Containers can share their addresses, so only one that runs a broker has its own.
+		if [ -n "$needs_client" ] || ! has_broker ||
+			! address=$(local_address "$host"); then
+			has_others=yes
+		elif ! nc -z -w 5 "$address" "$port" 2>/dev/null ||
+			! status=$(kbroker-serve status --json </dev/null 2>/dev/null); then
+			problem="no broker is ready at $server"
+		elif is_own "$address" "$port"; then
+			return
+		else
+			has_others=yes
+		fi
 	done
-	[ -z "$problem" ] || fail "$problem"
-	fail "$servers is not this container, and this tool reaches no other broker" \
-		"run it there with 'docker exec', or keep Kafka's image for this container"
+	[ -n "$has_others" ] || return
+	remote=yes servers=$(IFS=, && echo "${list[*]}")
+}
+
+has_broker() { pidof kbroker-serve >/dev/null || kbroker-serve status -q </dev/null &>/dev/null; }
+
+# A health check of a listener with passwords has such a file.
+skip_client_file()
+{
+	local why="this tool acts as the broker's administrator"
+
+	[ ! -v KAFKA_CLIENT_FILE ] || say "$KAFKA_CLIENT_FILE is not read, because $why"
+}
+
+# connect: ends the script unless a broker of --bootstrap-server is ready
+connect()
+{
+	find_broker || fail "$problem"
+	if [ -n "$remote" ]; then kbroker wait || exit; else skip_client_file; fi
+}
+
+# find_topics [PATTERN]: sets "topics". Unless a topic has that very name, it is a regular
+# expression. "internal" says whether internal topics count.
+find_topics()
+{
+	local names
+
+	names=$(kbroker topic list --json | jq -r --arg wanted "${1-.*}" \
+		--argjson internal "${internal-true}" '
+		"^(?:\($wanted | gsub(" "; "") | gsub(","; "|")))$" as $pattern |
+		map(select($internal or (.internal | not)).topic) | sort |
+		if any(. == $wanted) then $wanted else .[] | select(test($pattern)) end') ||
+		fail "cannot list the topics${1:+ that match $1}"
+	# shellcheck disable=SC2034 # The tools read it.
+	mapfile -t topics < <(printf %s "$names")
 }
 
 # auto_create TOPIC: creates it if the broker would do so for a Kafka client
 auto_create()
 {
+	[ -z "$remote" ] || return 0
 	kbroker topic describe -- "$1" &>/dev/null && return
 	kbroker broker describe --json --configs |
 		jq -e 'any(.. | objects;

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Gives librdkafka the certificates and keys of Java's settings, as PEM files in memory. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "client.h"
+#include "common/file.h"
+#include "common/text.h"
+
+#define BUNDLE		"/etc/ssl/certs/ca-certificates.crt"
+#define STORE_MAX	(4 << 20)
+
+/* librdkafka reads a whole chain only from a file, and the root may be read-only. */
+static void set_file(rd_kafka_conf_t *conf, const char *name, const char *pem)
+{
+	int fd = memfd_create(name, MFD_CLOEXEC);
+	char path[32];
+
+	if (fd < 0 || dprintf(fd, "%s", pem) < 0)
+		kc_fail("cannot keep %s in memory: %m", name);
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	kc_set(conf, name, path);
+}
+
+/* Java takes PEM whose lines have been joined, as a file's continued lines are. OpenSSL does not. */
+static void set_inline(rd_kafka_conf_t *conf, const char *name, const char *text)
+{
+	char *pem, *to;
+	int column = 0;
+
+	if (!text)
+		return;
+	pem = to = kc_allocated(calloc(2, strlen(text) + 1));
+	while (*text) {
+		const char *end = strncmp(text, "-----", 5) ? NULL : strstr(text + 5, "-----");
+
+		if (end) {
+			to += sprintf(to, "%s%.*s\n", column ? "\n" : "", (int)(end + 5 - text),
+				      text);
+			text = end + 5;
+			column = 0;
+		} else if (isspace(*text)) {
+			text++;
+		} else {
+			*to++ = *text++;
+			column = (column + 1) % 64;
+			if (!column)
+				*to++ = '\n';
+		}
+	}
+	set_file(conf, name, pem);
+	free(pem);
+}
+
+/* Return: the store as PEM. Its contents decide what it is, because Java ignores a wrong type. */
+static char *read_store(const char *path, bool has_key)
+{
+	size_t size;
+	char *data = kt_file_read(path, STORE_MAX, &size);
+
+	if (!data)
+		kc_fail("cannot read %s: %m", path);
+	size = kt_text_decode(data, size, STORE_MAX + 1);
+	if (!strstr(data, "-----BEGIN "))
+		kc_fail("%s is not a PEM file", path);
+	return data;
+}
+
+void kc_set_stores(rd_kafka_conf_t *conf)
+{
+	const char *trusted = kc_setting("ssl.truststore.location");
+	const char *own = kc_setting("ssl.keystore.location");
+	char *pem;
+
+	if (!kc_setting("ssl.ca.location") && !kc_setting("ssl.ca.pem"))
+		kc_set(conf, "ssl.ca.location", BUNDLE);
+	if (trusted) {
+		pem = read_store(trusted, false);
+		set_file(conf, "ssl.ca.location", pem);
+		free(pem);
+	}
+	if (own) {
+		pem = read_store(own, true);
+		set_file(conf, "ssl.certificate.location", pem);
+		set_file(conf, "ssl.key.location", pem);
+		free(pem);
+	}
+	set_inline(conf, "ssl.ca.location", kc_setting("ssl.truststore.certificates"));
+	set_inline(conf, "ssl.certificate.location", kc_setting("ssl.keystore.certificate.chain"));
+	set_inline(conf, "ssl.key.location", kc_setting("ssl.keystore.key"));
+	/* Without a password, OpenSSL would ask for one at the terminal. */
+	kc_set(conf, "ssl.key.password", kc_setting("ssl.key.password") ?: "");
+}
