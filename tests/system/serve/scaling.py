@@ -143,6 +143,12 @@ def large():
 
     four.launcher.crash()
     two.launcher.end(signal.SIGTERM)
+    wait_for(lambda: "voters that are up: 3 of 5" in zero.exec("kbroker", "cluster", "status")[1],
+             PATIENCE, 0.2)
+    ends("the nodes that stay need a majority", shrink(token, "kafka0,kafka2,kafka4"), 1,
+         "only 1 of the 3 nodes that stay are up")
+    ends("with TLS, too, it needs the right token", shrink(new_token(), names(2), "--timeout", 0),
+         1, "(?s)another token.*no controller")
     killed = Launcher("shrink", "--join", names(3), env={"KBROKER_CLUSTER_TOKEN": token})
     say(killed.says("moves are waiting: .*"), "it says why a node that is down blocks it")
     killed.process.kill()
