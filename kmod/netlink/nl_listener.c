@@ -16,8 +16,7 @@ static_assert(KBR_TLS_MESSAGE_MAX == KBROKER_TLS_MESSAGE_MAX);
 
 static bool kbr_plain_without_tls;
 module_param_named(plain_without_tls, kbr_plain_without_tls, bool, 0644);
-MODULE_PARM_DESC(plain_without_tls,
-		 "permit PLAIN without TLS as a listener's only mechanism, for kbroker-serve");
+MODULE_PARM_DESC(plain_without_tls, "permit PLAIN without TLS, for kbroker-serve");
 
 /** kbr_nl_put_address() - put an address as text, and its port as a separate attribute */
 int kbr_nl_put_address(struct sk_buff *skb, int type, int port_type,
@@ -237,8 +236,7 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 	if (sasl && !params->sasl)
 		return kbr_nl_refuse(extack, sasl, -EINVAL, "no mechanism is given");
 	if ((params->sasl & KBROKER_SASL_MECHANISM_PLAIN) &&
-	    !attrs[KBROKER_A_LISTENER_CERTIFICATE] &&
-	    (params->sasl != KBROKER_SASL_MECHANISM_PLAIN || !READ_ONCE(kbr_plain_without_tls)))
+	    !attrs[KBROKER_A_LISTENER_CERTIFICATE] && !READ_ONCE(kbr_plain_without_tls))
 		return kbr_nl_refuse(extack, sasl, -EINVAL, "PLAIN sends the password, so it needs TLS");
 	if (attrs[KBROKER_A_LISTENER_ADVERTISED_PORT])
 		params->advertised_port =

@@ -9,6 +9,7 @@
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/cred.h>
+#include <linux/moduleparam.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 
@@ -555,11 +556,20 @@ s32 kbr_admin_cluster_operations(const struct kbr_request *req)
 	return may;
 }
 
+/* Many brokers may share this id, so only clients see it. Backups and tiers use directory.id. */
+static char kbr_standalone_id[KBR_UUID_TEXT_LEN + 1];
+module_param_string(standalone_id, kbr_standalone_id, sizeof(kbr_standalone_id), 0444);
+MODULE_PARM_DESC(standalone_id, "cluster id for clients of standalone brokers, for kbroker-serve");
+
 void kbr_admin_cluster_id(const struct kbr_request *req, const struct kbr_cluster_info *info,
 			  char text[KBR_UUID_TEXT_LEN + 1])
 {
-	kbr_uuid_print(info->state == KBR_CLUSTER_STANDALONE ?
-		       kbr_request_broker(req)->directory_id : info->id, text);
+	if (info->state != KBR_CLUSTER_STANDALONE)
+		kbr_uuid_print(info->id, text);
+	else if (kbr_standalone_id[0])
+		memcpy(text, kbr_standalone_id, sizeof(kbr_standalone_id));
+	else
+		kbr_uuid_print(kbr_request_broker(req)->directory_id, text);
 }
 
 struct kbr_topic *kbr_admin_find(struct kbr_request *req, struct kbr_admin *admin, s16 *code,

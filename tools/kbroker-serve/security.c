@@ -6,6 +6,7 @@
 
 #include "broker/config_listeners.h"
 #include "common/file.h"
+#include "common/text.h"
 #include "kbroker.h"
 #include "keystore.h"
 #include "security.h"
@@ -277,6 +278,34 @@ int ks_security_check(const struct kb_server_file *file)
 	return KB_OK;
 }
 
+/* The module refuses an entry that is no user, or that has several. */
+static bool is_one_user(const char *entry)
+{
+	return kb_file_matches("User:*", entry) && entry[strlen("User:")] &&
+	       !strstr(entry + 1, "User:");
+}
+
+/* Kafka splits at semicolons only, so "User:a,User:b" makes neither of them a super user. */
+const char *ks_security_super_users(const char *list, bool may_be_template)
+{
+	char *rest = kb_strdup(list), *entry;
+	const char *kept = "";
+	bool has_dropped = false;
+
+	while ((entry = strsep(&rest, ";"))) {
+		entry = kt_trim(entry, " ");
+		if (is_one_user(entry) && !(may_be_template && kb_file_has_placeholder(entry))) {
+			kept = kb_asprintf("%s%s%s", kept, *kept ? ";" : "", entry);
+		} else if (*entry) {
+			kb_remark("'%s' in super.users has no effect: %s", entry,
+				  "write each user as User:NAME, with semicolons between them");
+			has_dropped = true;
+		}
+	}
+	/* An empty setting would be ignored, and leave the super users that the disk has. */
+	return !has_dropped ? list : *kept ? kept : ";";
+}
+
 int ks_security_compare(const char *variable, struct ks_guards asked,
 			const struct kb_listeners *listeners)
 {
@@ -312,6 +341,6 @@ void ks_security_remark_plain(const struct kb_server_file *file,
 		    !(missing & KBROKER_SASL_MECHANISM_PLAIN))
 			continue;
 		kb_remark("port %u does not offer PLAIN: without TLS, %s", end->port,
-			  "it must be the only mechanism in sasl.enabled.mechanisms");
+			  "sasl.enabled.mechanisms must list it");
 	}
 }

@@ -26,11 +26,14 @@ bool ks_security_encrypts_copies(const struct kb_server_file *file);
 /** ks_security_check() - refuse a variable or an option that asks for security that is missing */
 int ks_security_check(const struct kb_server_file *file);
 
+/** ks_security_super_users() - return super.users without the entries that match no user */
+const char *ks_security_super_users(const char *list, bool may_be_template);
+
 /** ks_security_compare() - refuse @listeners if they protect less than @variable has @asked */
 int ks_security_compare(const char *variable, struct ks_guards asked,
 			const struct kb_listeners *listeners);
 
-/** ks_security_remark_plain() - say so if variables enable PLAIN, but a listener leaves it out */
+/** ks_security_remark_plain() - say so if a listener of variables lacks PLAIN by default */
 void ks_security_remark_plain(const struct kb_server_file *file,
 			      const struct kb_listeners *listeners);
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The precedence of options, the file and variables; see settings.h. */
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,12 +18,10 @@
 #include "users.h"
 #include "variables.h"
 
-#define TO_CLUSTER	"set it to 1, or give each node KBROKER_SERVE_CLUSTER, " \
-			"KBROKER_SERVE_JOIN and KBROKER_CLUSTER_TOKEN"
+#define ID_LEN		22
+#define ID_CHARACTERS	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 #define NO_RACK		"a rack's name has 1 to 63 bytes, and no control characters or placeholders"
 #define ONLY_CLUSTERS	"only a node of --cluster has a rack"
-#define REPLICAS	"default.replication.factor offsets.topic.replication.factor " \
-			"transaction.state.log.replication.factor"
 /* The defaults of these configs could lose records that the user wants to keep. */
 #define KEEP_RECORDS	"*retention* log.cleanup.policy log.cleaner.enable *.compaction.lag.ms " \
 			"min.insync.replicas remote.*"
@@ -55,6 +52,9 @@ static int take_option(struct kb_server_file *file, char *value)
 		return kb_usage("outside a file, use --listener and --advertised-listener");
 	if (kb_file_is_kafkas(name))
 		kb_server_file_add(file, name, value, KS_BY_OPTION);
+	else if (!strcmp(name, "super.users"))
+		kb_opt_set("config",
+			   kb_asprintf("%s=%s", name, ks_security_super_users(value, false)));
 	else
 		kb_opt_set("config", kb_asprintf("%s=%s", name, kb_file_fit(name, value)));
 	return KB_OK;
@@ -158,6 +158,15 @@ static int take_variables(struct ks_settings *settings)
 	return KB_OK;
 }
 
+static void mend_super_users(struct kb_server_file *file)
+{
+	const struct kb_property *prop = find(file, "super.users");
+
+	if (prop && !kb_config_given(prop->name))
+		file->props.list[prop - file->props.list].value =
+			ks_security_super_users(prop->value, true);
+}
+
 /* The image chooses the data directory by this setting, before the launcher runs. */
 static void drop_log_dirs(struct ks_settings *settings, const char *name)
 {
@@ -198,20 +207,36 @@ static int take_id(struct ks_settings *settings)
 	return KB_OK;
 }
 
-/* Brokers with ZooKeeper do not list each other, so only their replicas show a cluster. */
-static int check_zookeeper(struct kb_server_file *file)
+/* Kafka's tools also take an id whose last character has spare bits, or that is padded. */
+static void take_cluster_id(struct kb_server_file *file)
 {
-	const struct kb_property *prop;
+	const struct kb_property *prop = find(file, "cluster.id");
+	const char *id = kt_trim_end(kt_trim(kb_strdup(prop ? prop->value : ""), KT_SPACES), "=");
+	const char *label = prop && is_variable(prop) ? prop->origin : "cluster.id";
 
-	/* Without an id or an address of a broker, these may be an application's settings. */
-	if (!find(file, "broker.id") && !find(file, "node.id") && !find(file, "listeners"))
-		return KB_OK;
-	for (prop = file->props.list; prop < file->props.list + file->props.count; prop++)
-		if (is_variable(prop) && ks_matches_any(REPLICAS, prop->name) &&
-		    atoi(prop->value) > 1)
-			return kb_fail(EINVAL, TO_CLUSTER, "%s=%s needs a cluster, %s", prop->origin,
-				       prop->value, "and kbroker does not use ZooKeeper");
-	return KB_OK;
+	if (strlen(id) == ID_LEN && strspn(id, ID_CHARACTERS) == ID_LEN) {
+		ks_control_set("wanted-cluster-id", "%s", id);
+		ks_control_set("wanted-cluster-id-origin", "%s", label);
+	} else if (prop) {
+		kb_remark("%s has no effect: '%s' is not an id of %d letters, digits, '_' and '-'",
+			  label, prop->value, ID_LEN);
+	}
+	while ((prop = find(file, "cluster.id")))
+		kb_properties_remove(&file->props, prop);
+}
+
+/* Brokers with ZooKeeper do not list each other, so no setting shows whether there are others. */
+static void warn_of_zookeeper(const struct kb_server_file *file)
+{
+	const struct kb_property *prop = find(file, "zookeeper.connect");
+
+	if (prop && *prop->value)
+		kb_warn("THIS BROKER RUNS ALONE: %s is set, but kbroker does not use ZooKeeper\n"
+			"  it shares no topics, records or groups with other brokers of that "
+			"ZooKeeper, and its topics have one replica\n"
+			"  to form a cluster, give each broker KBROKER_SERVE_CLUSTER, "
+			"KBROKER_SERVE_JOIN and KBROKER_CLUSTER_TOKEN",
+			is_variable(prop) ? prop->origin : prop->name);
 }
 
 /* A file that describes no cluster of several voters has always given a single broker. */
@@ -235,8 +260,10 @@ static int take_quorum(struct ks_settings *settings)
 	}
 	if (ret != KB_OK)
 		return ret;
-	if (!plan->cluster.host)
-		return find(file, "zookeeper.connect") ? check_zookeeper(file) : KB_OK;
+	if (!plan->cluster.host) {
+		warn_of_zookeeper(file);
+		return KB_OK;
+	}
 	plan->cluster.tls |= ks_security_encrypts_copies(file);
 	if (voters)
 		kb_properties_remove(&file->props, voters);
@@ -303,6 +330,8 @@ int ks_settings_read(struct ks_settings *settings, char **configs)
 	if (ret != KB_OK)
 		return ret;
 	ks_stores_take_passwords(file);
+	mend_super_users(file);
+	take_cluster_id(file);
 	drop_log_dirs(settings, "log.dirs");
 	drop_log_dirs(settings, "log.dir");
 	return take_id(settings) ?: take_quorum(settings) ?: take_rack(settings) ?:

@@ -159,6 +159,27 @@ static void add(struct kb_server_file *all, char *text)
 	kb_server_file_add(all, name, value, variable);
 }
 
+/* Each image has another variable for it. KAFKA_CLUSTER_ID may also be an application's. */
+static void add_cluster_id(struct kb_server_file *all)
+{
+	const struct kb_property *prop = kb_properties_find(&all->props, "kraft.cluster.id");
+	const char *value = clean(getenv("CLUSTER_ID") ?: ""), *origin = "CLUSTER_ID";
+
+	if (!*value && !prop)
+		return;
+	if (!*value) {
+		value = prop->value;
+		origin = prop->origin;
+		kb_properties_remove(&all->props, prop);
+	}
+	prop = kb_properties_find(&all->props, "cluster.id");
+	if (prop && strcmp(prop->value, value))
+		ks_variables_unused(prop->origin);
+	if (prop)
+		kb_properties_remove(&all->props, prop);
+	kb_server_file_add(all, "cluster.id", value, origin);
+}
+
 static bool has_file(const struct ks_plan *plan, const char *name)
 {
 	return !plan->temporary && !access(kb_asprintf("%s/%s", plan->data, name), F_OK);
@@ -184,8 +205,10 @@ int ks_variables_read(const struct ks_plan *plan, struct kb_server_file *all)
 	if (are_taken && getenv("ALLOW_PLAINTEXT_LISTENER"))
 		kb_server_file_add(all, "allow.plaintext.listener", "yes",
 				   "ALLOW_PLAINTEXT_LISTENER");
-	if (are_taken)
+	if (are_taken) {
+		add_cluster_id(all);
 		return KB_OK;
+	}
 	while (all->props.count)
 		ks_variables_unused(all->props.list[--all->props.count].origin);
 	if (unused.len)

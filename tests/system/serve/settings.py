@@ -59,7 +59,8 @@ listener.name.users.plain.sasl.jaas.config=PlainLoginModule required user_bob="$
         equal("each listener advertises its address",
               advertised(connect(7000)) + advertised(clients[0]),
               ["localhost:7000", "kafka.invalid:5000"])
-        say(try_login(("127.0.0.1", 7001), "alice", PASSWORD, "PLAIN"), "PLAIN needs TLS")
+        equal("PLAIN is offered beside SCRAM, because it is listed",
+              try_login(("127.0.0.1", 7001), "alice", PASSWORD, "PLAIN"), None)
     ends("--port is refused beside the file's listeners", call("-c", file, "-p", 9000), 2,
          "sets listeners")
     ends("a failing command of --setup fails the start",

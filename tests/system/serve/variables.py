@@ -141,7 +141,7 @@ def refusals():
             ({"DELEGATION_TOKEN_SECRET_KEY": "hunter2"}, "SECRET_KEY .* no delegation tokens"),
             (SASL | {"SASL_ENABLED_MECHANISMS": "GSSAPI,PLAIN"}, "MECHANISMS: .*Kerberos"),
             (SASL | {"SASL_KERBEROS_SERVICE_NAME": "kafka"}, "SERVICE_NAME .* no Kerberos"),
-            (SASL | {"SASL_ENABLED_MECHANISMS": "OAUTHBEARER,PLAIN"}, "MECHANISMS: OAUTHBEARER"),
+            (SASL | {"SASL_ENABLED_MECHANISMS": "OAUTHBEARER"}, "MECHANISMS: OAUTHBEARER"),
             (SASL | {"LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_SERVER_CALLBACK_HANDLER_CLASS":
                      "com.example.Ldap"}, "HANDLER_CLASS cannot be"),
             (SASL | {"SASL_JAAS_CONFIG": f'{MODULE} user_a="hunter2'}, "CONFIG: cannot create"),
@@ -150,8 +150,6 @@ def refusals():
             ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_FILENAME": "k.jks"}, "secrets/k.jks"),
             ({"LISTENERS": "PLAINTEXT://:9092,SSL://:9093"}, "LISTENERS: .* cannot be opened"),
             ({"LOG_RETENTION_HOURS": "1 year"}, "RETENTION_HOURS: .* whole number"),
-            ({"ZOOKEEPER_CONNECT": "z", "BROKER_ID": 1, "DEFAULT_REPLICATION_FACTOR": 3},
-             "needs a cluster"),
             (KRAFT | {"CONTROLLER_QUORUM_VOTERS": "0@a.invalid:9093,1@b.invalid:9093"}, "token")):
         result = call("-d", "refused", "--", "true", env=env(variables))
         say(result[0] and re.search(pattern, result[2]) and "hunter2" not in result[2],

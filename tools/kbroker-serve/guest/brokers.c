@@ -19,6 +19,9 @@
 
 #define RESTART_SECONDS	10
 #define DAEMON_LOG_MAX	(4 << 20)
+#define META		DISK "/node1/meta.properties"
+/* A standalone disk has this file if its clients see another cluster id than its directory's. */
+#define CLUSTER_ID	DISK "/cluster-id"
 
 /* Runs @step for all nodes at once, each in its network namespace. */
 void each_node(void (*step)(int node))
@@ -73,11 +76,46 @@ static const char *kind_of_node(void)
 	return "single";
 }
 
+/* The last character has spare bits, which Kafka's tools ignore. */
+static void remark_on_id(const char *id, const char *why)
+{
+	const char *wanted = setting("wanted-cluster-id");
+
+	if (wanted && strncmp(wanted, id, strlen(wanted) - 1) && !setting("quiet"))
+		warnx("%s has no effect: %s%s", setting("wanted-cluster-id-origin"), why, id);
+}
+
+/*
+ * Returns the cluster id that a standalone broker shows in the place of its directory's, or "".
+ * Samples share their ids, so backups and remote storage still know a disk by its directory's.
+ */
+static const char *choose_cluster_id(void)
+{
+	const char *shown;
+
+	if (nodes == 1 && !setting("cluster-host") && !setting("no-broker") && access(META, F_OK))
+		notes_write(CLUSTER_ID, ARGV(setting("wanted-cluster-id")));
+	shown = *notes_read(CLUSTER_ID) ?: "";
+	if (setting("cluster-host")) {
+		remark_on_id(setting("cluster-id"), "the token gives the cluster id ");
+		if (*shown && !*stored(META, "cluster.id"))
+			warnx("warning: in a cluster, clients see another cluster id than %s; %s",
+			      shown, "restart them when the cluster has formed");
+	} else if (nodes > 1) {
+		remark_on_id("", "the cluster of --nodes makes its own id");
+	} else {
+		remark_on_id(*shown ? shown : stored(META, "directory.id"),
+			     "only a new disk takes it, and this one keeps the cluster id ");
+	}
+	return shown;
+}
+
 static void prepare(void)
 {
 	int fd = open(KS_PREFIX "/kbroker.ko", O_RDONLY | O_CLOEXEC);
+	const char *id = choose_cluster_id();
 
-	if (fd < 0 || syscall(SYS_finit_module, fd, "", 0))
+	if (fd < 0 || syscall(SYS_finit_module, fd, *id ? TEXT("standalone_id=%s", id) : "", 0))
 		err(1, "cannot load the module");
 	close(fd);
 	if (setting("format"))
@@ -107,10 +145,23 @@ void brokers_set_defaults(void)
 		setenv("KBROKER_TIER_BOOT", setting("remote-boot"), 1);
 }
 
+/* The disk or the cluster may have an authorizer that the settings lack. */
+static void remark_on_super_users(void)
+{
+	const char *config, *name = "authorizer.class.name";
+
+	for (size_t i = 0; !setting("quiet") && (config = setting_nth("config", i)); i++)
+		if (strstr(config, "super.users=") == config && strstr(config, "User:") &&
+		    !*(configs_value(1, "config", name) ?:
+		       configs_value(1, "all brokers", name) ?: ""))
+			warnx("super.users has no effect as long as %s is not set", name);
+}
+
 void brokers_fill(void)
 {
 	const struct ks_frame *topic;
 
+	remark_on_super_users();
 	remote_apply();
 	users_apply();
 	for (size_t i = 0; (topic = settings_nth(KS_TOPIC, i)); i++)

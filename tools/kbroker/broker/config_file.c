@@ -74,6 +74,7 @@ static const struct {
 	{ "metadata.*", KB_BY_DAEMON },
 	{ "broker.heartbeat.interval.ms", KB_BY_DAEMON },
 	{ "broker.session.timeout.ms", KB_BY_DAEMON },
+	{ "cluster.id", "a broker has the id of its directory, or of its cluster" },
 	{ "broker.rack", "'kbroker cluster init' and 'kbroker cluster join' take --rack" },
 	{ "controlled.shutdown.enable", "controlled.shutdown.timeout.ms=0 turns it off" },
 	{ "inter.broker.protocol.version", ONE_FORMAT },

@@ -354,9 +354,12 @@ static int take_client_auth(struct kb_server_file *file, const struct listener *
 
 static void take_mechanisms(struct kb_server_file *file, const struct listener *of)
 {
+	bool is_listed = kb_is_launcher && setting(file, of, "sasl.enabled.mechanisms");
 	unsigned int set = enabled_mechanisms(file, of);
 
-	if (kb_opt_has("sasl-mechanism") || (set == KB_MECHANISMS_DEFAULT && !of->name))
+	/* For kbroker-serve, a list of the default mechanisms also asks for PLAIN without TLS. */
+	if (kb_opt_has("sasl-mechanism") ||
+	    (set == KB_MECHANISMS_DEFAULT && !of->name && !is_listed))
 		return;
 	if (set & KBROKER_SASL_MECHANISM_SCRAM_SHA_256)
 		set_option(of, "sasl-mechanism", "scram-sha-256");

@@ -136,7 +136,7 @@ unsigned int kb_file_mechanisms(const char *list)
 	return set;
 }
 
-/** kb_file_judge_tokens() - set @file->tokens; only a file's line may ask for tokens in vain */
+/** kb_file_judge_tokens() - set @file->tokens; a variable may not list only tokens in vain */
 int kb_file_judge_tokens(struct kb_server_file *file)
 {
 	const struct kb_property *prop;
@@ -153,7 +153,8 @@ int kb_file_judge_tokens(struct kb_server_file *file)
 		kb_file_where(file, prop->line);
 		if (!needs || kb_opt_has("sasl-mechanism"))
 			continue;
-		if (prop->origin)
+		if (prop->origin &&
+		    kb_file_mechanisms(prop->value) == KBROKER_SASL_MECHANISM_OAUTHBEARER)
 			return kb_fail(EINVAL, NULL, "OAUTHBEARER needs %s", needs);
 		kb_warn("OAUTHBEARER is skipped: it needs %s", needs);
 	}

@@ -239,7 +239,7 @@ bool kb_bare_plain_is_allowed(void)
 	return kb_is_launcher || !access(KB_GUEST_MARK, F_OK);
 }
 
-/* Returns the mechanisms that a SASL listener offers. */
+/* Returns the mechanisms that a SASL listener offers. Without TLS, PLAIN is never a default. */
 uint8_t kb_mechanisms_of(const struct kb_endpoint *end)
 {
 	const char *text;
@@ -248,10 +248,10 @@ uint8_t kb_mechanisms_of(const struct kb_endpoint *end)
 
 	for (i = 0; (text = nth_own(i)); i++)
 		set |= kb_mechanism_parse(own_value(text, end->port, "sasl-mechanism") ?: "");
-	set = set ?: kb_mechanisms_given() ?: KB_MECHANISMS_DEFAULT;
-	if (end->tls || (set == KBROKER_SASL_MECHANISM_PLAIN && kb_bare_plain_is_allowed()))
-		return set;
-	return set & ~KBROKER_SASL_MECHANISM_PLAIN;
+	set = set ?: kb_mechanisms_given();
+	if (end->tls || (set && kb_bare_plain_is_allowed()))
+		return set ?: KB_MECHANISMS_DEFAULT;
+	return (set ?: KB_MECHANISMS_DEFAULT) & ~KBROKER_SASL_MECHANISM_PLAIN;
 }
 
 bool kb_has_bare_plain(const struct kb_endpoint *end)

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Settings that people bring from Kafka: mechanisms, super users, cluster ids and ZooKeeper."""
+import contextlib
+import json
+import re
+
+from listener_client import array
+from sasl_lib import handshake, produced, try_login
+from serve_clients import METADATA, connect
+from serve_hosts import Node, new_token
+from serve_lib import Broker, run, write
+from tap import equal, say
+
+MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+SASL = {"KBROKER_SERVE_ENV": "1", "KAFKA_LISTENERS": "SASL_PLAINTEXT://127.0.0.1:9092",
+        "KAFKA_SASL_JAAS_CONFIG": f'{MODULE} user_a="pw" user_b="pw" user_c="pw";'}
+SCRAM = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
+TOPIC_AUTHORIZATION_FAILED = 29
+# The first one has spare bits in its last character.
+SAMPLE, OTHER = "MkU3OEVBNTcwNTJENDM2Qk", "5L6g3nShT-eMCtK--X86sw"
+
+
+def offered():
+    with contextlib.closing(connect()) as client:
+        return sorted(handshake(client, "NONE")[1])
+
+
+def cluster_id(host="127.0.0.1"):
+    with contextlib.closing(connect(host=host)) as client:
+        client.send(METADATA, 2, array([]))
+        reader = client.receive()
+    reader.array(lambda: (reader.take("i"), reader.string(), reader.take("i"), reader.string()))
+    return reader.string()
+
+
+def mechanisms_and_super_users():
+    def write_as(user):
+        clients = []
+        return try_login(("127.0.0.1", 9092), user, "pw", clients=clients) or \
+            produced(clients[0], "t")
+
+    with Broker("-d", "sasl", "-t", "t", env=SASL | {
+            "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN, SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+            "KAFKA_SUPER_USERS": "User:a,User:b;User:c"}) as broker:
+        equal("a listener offers the listed mechanisms, but no tokens without keys", offered(),
+              ["PLAIN", *SCRAM])
+        equal("each of them works", [try_login(("127.0.0.1", 9092), "a", "pw", each)
+                                     for each in offered()], [None] * 3)
+        for words in ("PLAIN without TLS", "OAUTHBEARER is skipped",
+                      "'User:a,User:b' in super.users has no effect",
+                      "super.users has no effect as long as authorizer.class.name is not set"):
+            say(words in broker.said(), f"the start says: {words}", broker.said())
+    with Broker("-d", "sasl", "-c", "super.users=User:a,User:b; User:c", "-c",
+                "authorizer.class.name=StandardAuthorizer", env=SASL) as broker:
+        equal("PLAIN without TLS is no default", offered(), SCRAM)
+        equal("as in Kafka, a comma separates no super users", list(map(write_as, "abc")),
+              [TOPIC_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, 0])
+        say("as long as" not in broker.said(), "an authorizer uses them", broker.said())
+    with Broker("-d", "sasl", "-c", write("super.properties", "super.users=User:a,User:c"),
+                env=SASL):
+        equal("a list without a valid entry replaces the disk's", write_as("c"),
+              TOPIC_AUTHORIZATION_FAILED)
+
+
+def cluster_ids():
+    def start(data, *words, **variables):
+        return Broker("-d", data, *words, env={"KBROKER_SERVE_ENV": "1"} | variables)
+
+    directories = set()
+    for data, words, variables in (
+            ("apache", (), {"CLUSTER_ID": f'"{SAMPLE}"\r', "KAFKA_CLUSTER_ID": OTHER}),
+            ("bitnami", (), {"KAFKA_KRAFT_CLUSTER_ID": f"{SAMPLE}=="}),
+            ("option", ("-c", f"cluster.id={SAMPLE}"), {"CLUSTER_ID": OTHER})):
+        with start(data, *words, **variables) as broker:
+            equal(f"{data}: a new disk shows the cluster id to clients", cluster_id(), SAMPLE)
+            described = json.loads(broker.sh("kbroker broker describe --json"))
+            directories.add(described.get("cluster_id") or described["directory_id"])
+    equal("backups and remote storage know each of these disks by another id", len(directories), 3)
+    with start("apache", KAFKA_CLUSTER_ID=OTHER) as broker:
+        say(cluster_id() == SAMPLE and f"keeps the cluster id {SAMPLE}" in broker.said(),
+            "an existing disk keeps its id, and says so", broker.said())
+    with start("invalid", CLUSTER_ID="my cluster") as broker:
+        say("CLUSTER_ID has no effect: 'my cluster'" in broker.said(), "an invalid id is named")
+        own = cluster_id()
+    with start("invalid", CLUSTER_ID=SAMPLE) as broker:
+        say(cluster_id() == own and f"keeps the cluster id {own}" in broker.said(),
+            "a disk also keeps the id that it has made", broker.said())
+
+
+def in_a_cluster():
+    node = Node(1, new_token("--cluster-id", OTHER), env={
+        "KBROKER_SERVE_ENV": "1", "CLUSTER_ID": SAMPLE, "KAFKA_ZOOKEEPER_CONNECT": "z:2181"})
+    node.start(peers="kafka1")
+    node.ready()
+    said = node.launcher.said()
+    say(cluster_id(node.address) == OTHER and "CLUSTER_ID has no effect: the token" in said,
+        "a cluster has the id of its token, and says so", said)
+    say("ALONE" not in said, "it does not warn of ZooKeeper", said)
+
+
+def zookeeper():
+    with Broker("-d", "alone", "--quiet", env={
+            "KBROKER_SERVE_ENV": "1", "KAFKA_ZOOKEEPER_CONNECT": "z:2181", "KAFKA_BROKER_ID": "2",
+            "KAFKA_DEFAULT_REPLICATION_FACTOR": "3",
+            "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "3"}) as broker:
+        say(re.search("(?s)RUNS ALONE.*shares no topics.*KBROKER_SERVE_JOIN", broker.said()),
+            "a broker of a ZooKeeper starts, and warns that it runs alone", broker.said())
+
+
+run(mechanisms_and_super_users, cluster_ids, in_a_cluster, zookeeper)
