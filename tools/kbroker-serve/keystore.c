@@ -11,7 +11,7 @@
 #include "kbroker.h"
 #include "keystore.h"
 
-/* GnuTLS drops the elements of a bag of PKCS#12 that follow so many. */
+/* GnuTLS drops the elements of a bag of PKCS#12 that follow this many. */
 #define BAG_MAX		32
 #define CHAIN_MAX	16
 #define CERTIFICATE	"CERTIFICATE-----"
@@ -51,7 +51,7 @@ struct certificate {
 };
 
 /**
- * struct contents - what a store has
+ * struct contents - the keys and certificates of a store
  * @store: the store
  * @pem: the result
  * @certificates: its certificates

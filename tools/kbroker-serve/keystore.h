@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/** enum ks_keystore_format - what a file is; KS_KEYSTORE_OTHER includes PEM without a password */
+/** enum ks_keystore_format - the format of a file; plain PEM is KS_KEYSTORE_OTHER */
 enum ks_keystore_format {
 	KS_KEYSTORE_OTHER,
 	KS_KEYSTORE_ENCRYPTED_PEM,

@@ -36,7 +36,7 @@ static size_t count;
  * struct store - a file that is converted
  * @path: its path
  * @keystore: its passwords and its use
- * @pem: what is left of its first conversion, which lacks the text
+ * @pem: the result of its first conversion, without the text
  */
 struct store {
 	const char *path;

@@ -9,7 +9,7 @@
 /** ks_stores_take_passwords() - move the settings with the passwords of stores out of @file */
 void ks_stores_take_passwords(struct kb_server_file *file);
 
-/** ks_stores_format() - what the file @path is; a pipe is not read, and is KS_KEYSTORE_OTHER */
+/** ks_stores_format() - the format of the file @path; a pipe is not read, and is "other" */
 enum ks_keystore_format ks_stores_format(const char *path);
 
 /** ks_stores_flaw() - why @listener cannot use the file @path, or NULL if it can */
