@@ -170,10 +170,12 @@ $(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 
 serve: all $(BUILD)/kbroker-serve $(BUILD)/serve-init $(CLIENT)
 
-$(BUILD)/kafka-client: $(CLIENT_OBJ) $(BUILD)/obj/cli/properties.o \
-		$(patsubst %,$(BUILD)/daemon/tools/common/%.o,file text)
+# keystore.c loads GnuTLS on demand, but the image gets only the libraries that are linked.
+$(BUILD)/kafka-client: $(CLIENT_OBJ) $(patsubst %,$(BUILD)/serve-obj/%.o,keystore jks) \
+		$(BUILD)/command.a $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs rdkafka jansson nettle)
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) \
+		-Wl,--no-as-needed $(shell $(PKG_CONFIG) --libs rdkafka gnutls)
 
 $(BUILD)/client-obj/%.o: $(TOP)/tools/kafka-client/%.c | packages
 	@mkdir -p $(dir $@)

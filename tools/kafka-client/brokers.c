@@ -44,7 +44,7 @@ int kc_broker_describe(void)
 	return 0;
 }
 
-/* librdkafka shows the answer to ApiVersions only in its log: "  ApiKey Fetch (1) Versions 4..17" */
+/* Only librdkafka's log has the answer to ApiVersions: "  ApiKey Fetch (1) Versions 4..17" */
 static void note_version(json_t *apis, rd_kafka_event_t *event)
 {
 	const char *facility, *text;

@@ -19,12 +19,14 @@
  * @options: each option as "NAME" or "NAME=VALUE", ended by NULL
  * @topics: the words after "--", ended by NULL
  * @patience_ms: how long an unreachable broker is retried
+ * @warns: settings without effect are reported
  */
 extern struct kc_call {
 	const char *servers;
 	char **options;
 	char **topics;
 	int patience_ms;
+	bool warns;
 } kc;
 
 /* main.c. Every failure ends the program. */
@@ -40,7 +42,7 @@ int64_t kc_number(const char *name, const char *text, int64_t min, int64_t max);
 int64_t kc_number_option(const char *name, int64_t min, int64_t max, int64_t otherwise);
 
 /* settings.c */
-void kc_settings_load(bool warns);
+void kc_settings_load(void);
 const char *kc_setting(const char *name);
 void kc_set(rd_kafka_conf_t *conf, const char *name, const char *value);
 rd_kafka_conf_t *kc_conf(void);
@@ -54,6 +56,7 @@ void kc_set_stores(rd_kafka_conf_t *conf);
 typedef const struct rd_kafka_metadata kc_metadata;
 rd_kafka_t *kc_open(rd_kafka_type_t type, rd_kafka_conf_t *conf);
 const char *kc_cause(rd_kafka_resp_err_t err);
+void kc_report_errors(void);
 void kc_note_error(rd_kafka_t *client, int err, const char *reason, void *unused);
 kc_metadata *kc_await_metadata(rd_kafka_t *client, rd_kafka_topic_t *topic);
 int kc_await_topic(rd_kafka_t *client, rd_kafka_topic_t *topic);

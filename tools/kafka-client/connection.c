@@ -45,6 +45,15 @@ const char *kc_cause(rd_kafka_resp_err_t err)
 	return err < 0 && last_error[0] ? last_error : rd_kafka_err2str(err);
 }
 
+/** kc_report_errors() - warn of the last failed connection, once */
+void kc_report_errors(void)
+{
+	static char reported[sizeof(last_error)];
+
+	if (last_error[0] && strcmp(last_error, reported))
+		kc_warn("%s", strcpy(reported, last_error));
+}
+
 rd_kafka_t *kc_open(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 {
 	char why[512];

@@ -175,6 +175,7 @@ static void print_records(rd_kafka_t *client, rd_kafka_queue_t *queue, bool has_
 
 		if (!record) {
 			rd_kafka_poll(client, 0);
+			kc_report_errors();
 			if (!active_at && kt_now_ms() >= deadline)
 				kc_fail("cannot join the group: %s",
 					kc_cause(RD_KAFKA_RESP_ERR__TIMED_OUT));

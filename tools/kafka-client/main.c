@@ -164,7 +164,8 @@ int main(int argc, char **argv)
 		kc_fail("the topic is missing");
 	signal(SIGPIPE, SIG_IGN);
 	/* Each script waits first, so its warnings appear once. */
-	kc_settings_load(command->run == kc_wait);
+	kc.warns = command->run == kc_wait;
+	kc_settings_load();
 	status = command->run();
 	kc_flush();
 	_exit(status);

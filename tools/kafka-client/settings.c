@@ -178,7 +178,7 @@ static void drop_log(const rd_kafka_t *client, int level, const char *facility, 
 {
 }
 
-void kc_settings_load(bool warns)
+void kc_settings_load(void)
 {
 	const char *path = getenv("KAFKA_CLIENT_FILE"), *protocol, *name, *why;
 	bool has_tls, has_sasl;
@@ -202,7 +202,7 @@ void kc_settings_load(bool warns)
 		if (kb_properties_find(&props, props.list[i].name) != &props.list[i])
 			continue;
 		why = apply(&props.list[i], has_tls, has_sasl);
-		if (why && warns)
+		if (why && kc.warns)
 			warn_unused(&props.list[i], why);
 	}
 	if (has_tls)

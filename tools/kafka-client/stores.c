@@ -8,9 +8,14 @@
 #include "client.h"
 #include "common/file.h"
 #include "common/text.h"
+#include "kbroker-serve/keystore.h"
+#include "kbroker.h"
 
 #define BUNDLE		"/etc/ssl/certs/ca-certificates.crt"
 #define STORE_MAX	(4 << 20)
+
+/* keystore.c uses functions of the command, which need its state. */
+struct kb_state kb;
 
 /* librdkafka reads a whole chain only from a file, and the root may be read-only. */
 static void set_file(rd_kafka_conf_t *conf, const char *name, const char *pem)
@@ -24,7 +29,7 @@ static void set_file(rd_kafka_conf_t *conf, const char *name, const char *pem)
 	kc_set(conf, name, path);
 }
 
-/* Java takes PEM whose lines have been joined, as a file's continued lines are. OpenSSL does not. */
+/* Java takes PEM whose lines have been joined, like continued lines. OpenSSL does not. */
 static void set_inline(rd_kafka_conf_t *conf, const char *name, const char *text)
 {
 	char *pem, *to;
@@ -55,17 +60,32 @@ static void set_inline(rd_kafka_conf_t *conf, const char *name, const char *text
 }
 
 /* Return: the store as PEM. Its contents decide what it is, because Java ignores a wrong type. */
-static char *read_store(const char *path, bool has_key)
+static char *read_store(const char *path, bool is_truststore)
 {
-	size_t size;
-	char *data = kt_file_read(path, STORE_MAX, &size);
+	struct ks_keystore store = {
+		.password = kc_setting(is_truststore ? "ssl.truststore.password" :
+						       "ssl.keystore.password"),
+		.key_password = is_truststore ? NULL : kc_setting("ssl.key.password"),
+		.is_truststore = is_truststore,
+	};
+	char *data = kt_file_read(path, STORE_MAX, &store.size);
+	struct ks_pem pem;
 
 	if (!data)
 		kc_fail("cannot read %s: %m", path);
-	size = kt_text_decode(data, size, STORE_MAX + 1);
-	if (!strstr(data, "-----BEGIN "))
-		kc_fail("%s is not a PEM file", path);
-	return data;
+	store.size = kt_text_decode(data, store.size, STORE_MAX + 1);
+	store.data = data;
+	if (ks_keystore_format(data, store.size) == KS_KEYSTORE_OTHER) {
+		if (!strstr(data, "-----BEGIN "))
+			kc_fail("%s is neither PEM, PKCS#12 nor JKS", path);
+		return data;
+	}
+	if (ks_keystore_to_pem(&store, &pem))
+		kc_fail("cannot use %s: %s", path, pem.message);
+	if (pem.message[0] && kc.warns)
+		kc_warn("%s: %s", path, pem.message);
+	free(data);
+	return pem.text;
 }
 
 void kc_set_stores(rd_kafka_conf_t *conf)
@@ -77,12 +97,12 @@ void kc_set_stores(rd_kafka_conf_t *conf)
 	if (!kc_setting("ssl.ca.location") && !kc_setting("ssl.ca.pem"))
 		kc_set(conf, "ssl.ca.location", BUNDLE);
 	if (trusted) {
-		pem = read_store(trusted, false);
+		pem = read_store(trusted, true);
 		set_file(conf, "ssl.ca.location", pem);
 		free(pem);
 	}
 	if (own) {
-		pem = read_store(own, true);
+		pem = read_store(own, false);
 		set_file(conf, "ssl.certificate.location", pem);
 		set_file(conf, "ssl.key.location", pem);
 		free(pem);

@@ -180,7 +180,6 @@ find_topics()
 		map(select($internal or (.internal | not)).topic) | sort |
 		if any(. == $wanted) then $wanted else .[] | select(test($pattern)) end') ||
 		fail "cannot list the topics${1:+ that match $1}"
-	# shellcheck disable=SC2034 # The tools read it.
 	mapfile -t topics < <(printf %s "$names")
 }
 
@@ -191,6 +190,7 @@ auto_create()
 	kbroker topic describe -- "$1" &>/dev/null && return
 	kbroker broker describe --json --configs |
 		jq -e 'any(.. | objects;
-			.name == "auto.create.topics.enable" and .value == "true")' >/dev/null || return 0
+			.name == "auto.create.topics.enable" and .value == "true")' >/dev/null ||
+		return 0
 	kbroker topic create --quiet --if-not-exists -- "$1" || exit
 }
