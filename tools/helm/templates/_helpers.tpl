@@ -1,0 +1,148 @@
+{{/* SPDX-License-Identifier: GPL-2.0-or-later */}}
+
+{{/* The name leaves room for the suffixes of jobs, pods and revisions. */}}
+{{- define "kbroker.name" -}}
+{{- $name := .Release.Name -}}
+{{- if not (contains .Chart.Name $name) }}{{ $name = printf "%s-%s" $name .Chart.Name }}{{ end -}}
+{{- .Values.fullnameOverride | default $name | trunc 50 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "kbroker.release" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "kbroker.brokers" -}}
+{{ include "kbroker.release" . }}
+app.kubernetes.io/component: broker
+{{- end -}}
+
+{{- define "kbroker.labels" -}}
+{{ include "kbroker.release" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end -}}
+
+{{/* The argument is a list of the chart's context and the suffix of the object's name. */}}
+{{- define "kbroker.metadata" -}}
+{{- $ := first . -}}
+name: {{ include "kbroker.name" $ }}{{ last . }}
+namespace: {{ $.Release.Namespace | quote }}
+labels:
+  {{- include "kbroker.labels" $ | nindent 2 }}
+{{- end -}}
+
+{{- define "kbroker.domain" -}}
+{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "kbroker.bootstrap" -}}
+{{ include "kbroker.name" . }}.{{ include "kbroker.domain" . }}:9092
+{{- end -}}
+
+{{- define "kbroker.members" -}}
+{{- range $index := until (int .Values.brokers) -}}
+{{ if $index }},{{ end }}{{ include "kbroker.name" $ }}-{{ $index }}.
+{{- include "kbroker.domain" $ }}
+{{- end -}}
+{{- end -}}
+
+{{- define "kbroker.secret" -}}
+{{ .Values.existingSecret | default (include "kbroker.name" .) }}
+{{- end -}}
+
+{{- define "kbroker.protocol" -}}
+{{ if .Values.sasl.enabled }}SASL_{{ end }}{{ .Values.tls.secretName | empty |
+  ternary "PLAINTEXT" "SSL" }}
+{{- end -}}
+
+{{/* Helm reads numbers as floats, and would print 604800000 as 6.048e+08. */}}
+{{- define "kbroker.text" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* The argument is a list of the chart's context and of the scripts that the container runs. */}}
+{{- define "kbroker.container" -}}
+{{- $ := first . -}}
+{{- $script := "" -}}
+{{- range rest . }}{{ $script = print $script ($.Files.Get (print "files/" .)) }}{{ end -}}
+{{- with $.Values.image -}}
+image: "{{ .repository }}{{ with .tag }}:{{ include "kbroker.text" . }}{{ end }}"
+imagePullPolicy: {{ .pullPolicy }}
+{{- end }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+terminationMessagePolicy: FallbackToLogsOnError
+command:
+  - bash
+  - -c
+  {{- /* Kubernetes expands $(NAME) in a command, and reads $$ as $. */}}
+  - |
+    {{- $script | replace "$" "$$" | replace "\t" "  " | trim | nindent 4 }}
+  - {{ last . }}
+{{- end -}}
+
+{{- define "kbroker.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* The spec of a pod that is a Kafka client. The arguments are the context, a name and "env". */}}
+{{- define "kbroker.client" -}}
+{{- $ := first . -}}
+{{ include "kbroker.pod" $ }}
+restartPolicy: Never
+containers:
+  - name: {{ index . 1 }}
+    {{- include "kbroker.container" (list $ "client.sh" (print (index . 1) ".sh")) | nindent 4 }}
+    resources:
+      {{- toYaml $.Values.jobResources | nindent 6 }}
+    env:
+      - {name: BOOTSTRAP, value: {{ include "kbroker.bootstrap" $ | quote }}}
+      - {name: BROKERS, value: {{ int $.Values.brokers | quote }}}
+      - {name: PROTOCOL, value: {{ include "kbroker.protocol" $ }}}
+      - {name: CLIENT_AUTH, value: {{ $.Values.tls.clientAuth }}}
+      {{- if $.Values.sasl.enabled }}
+      - name: PASSWORD
+        valueFrom:
+          secretKeyRef: {name: {{ include "kbroker.secret" $ | quote }}, key: admin-password}
+      {{- end }}
+      {{- range $name, $value := last . }}
+      - {name: {{ $name }}, value: {{ $value | replace "$" "$$" | quote }}}
+      {{- end }}
+    volumeMounts:
+      - {name: tmp, mountPath: /tmp}
+      {{- if $.Values.tls.secretName }}
+      - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
+      {{- end }}
+volumes:
+  - name: tmp
+    emptyDir: {medium: Memory}
+  {{- with $.Values.tls.secretName }}
+  - name: tls
+    secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+  {{- end }}
+{{- end -}}

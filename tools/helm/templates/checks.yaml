@@ -1,0 +1,62 @@
+{{- /* SPDX-License-Identifier: GPL-2.0-or-later */}}
+{{- /* Refuses the combinations of values that the schema cannot explain. It renders nothing. */}}
+{{- $brokers := int .Values.brokers }}
+{{- if not .Values.image.repository }}
+{{- fail "set image.repository to the place where you have pushed the image of kbroker-serve" }}
+{{- end }}
+
+{{- range .Values.topics }}
+{{- if gt (int .replicationFactor) $brokers }}
+{{- fail (printf "topic %s has %d replicas, so it needs more than %d brokers"
+  .name (int .replicationFactor) $brokers) }}
+{{- end }}
+{{- end }}
+
+{{- if and .Values.sasl.users (not .Values.sasl.enabled) }}
+{{- fail "sasl.users needs sasl.enabled=true, or clients would get in without a password" }}
+{{- end }}
+{{- $users := dict "admin" true }}
+{{- range .Values.sasl.users }}
+{{- if hasKey $users .name }}
+{{- fail (printf "sasl.users repeats the user %s; the chart itself creates admin" .name) }}
+{{- end }}
+{{- $_ := set $users .name true }}
+{{- if and $.Values.existingSecret (not .secretName) }}
+{{- fail (printf "with existingSecret, user %s needs a secretName with its password" .name) }}
+{{- end }}
+{{- end }}
+{{- if and (ne .Values.tls.clientAuth "none") (not .Values.tls.secretName) }}
+{{- fail "tls.clientAuth needs a certificate in tls.secretName" }}
+{{- end }}
+
+{{- with .Values.external }}
+{{- if and .enabled (not .allowAnonymous) (not $.Values.sasl.enabled)
+  (ne $.Values.tls.clientAuth "required") }}
+{{- fail (print "external.enabled would let in everybody who reaches the ports; set "
+  "sasl.enabled=true, tls.clientAuth=required or external.allowAnonymous=true") }}
+{{- end }}
+{{- if and .enabled (eq .type "LoadBalancer") (not (contains "{index}" .host)) }}
+{{- fail "each load balancer needs a name: set external.host like kafka-{index}.example.org" }}
+{{- end }}
+{{- end }}
+
+{{- with .Values.tieredStorage }}
+{{- if and (not .location) (or .roleArn .configSecretName .keySecretName) }}
+{{- fail "tieredStorage needs a location, such as s3://records/kbroker" }}
+{{- end }}
+{{- end }}
+{{- if and .Values.zones.nodes (not .Values.zones.enabled) }}
+{{- fail "zones.nodes needs zones.enabled=true" }}
+{{- end }}
+{{- if and .Values.metrics.operator (not .Values.metrics.enabled) }}
+{{- fail "metrics.operator needs metrics.enabled=true" }}
+{{- end }}
+
+{{- /* Kubernetes would refuse the change too, but only after a hook has removed brokers. */}}
+{{- $name := include "kbroker.name" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $storage := dig "metadata" "annotations" "kbroker/storage" "" $running }}
+{{- if and $storage (ne $storage (toJson .Values.storage)) }}
+{{- fail (printf (print "the storage of a StatefulSet cannot change from %s; expand the claims, "
+  "run 'kubectl delete statefulset %s --cascade=orphan', and upgrade again") $storage $name) }}
+{{- end }}

@@ -1,0 +1,20 @@
+{{- /* SPDX-License-Identifier: GPL-2.0-or-later */}}
+{{- if not .Values.existingSecret }}
+{{- $old := lookup "v1" "Secret" .Release.Namespace (include "kbroker.name" .) | dig "data" dict }}
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "kbroker.metadata" (list . "") | nindent 2 }}
+  annotations:
+    # The claims outlive the release, and their disks start only with this token.
+    helm.sh/resource-policy: keep
+data:
+  cluster-token: {{ get $old "cluster-token" | default (randAlphaNum 64 | b64enc) }}
+  {{- $keys := list "web-token" "admin-password" }}
+  {{- range .Values.sasl.users }}
+  {{- if not .secretName }}{{ $keys = append $keys (print .name "-password") }}{{ end }}
+  {{- end }}
+  {{- range $keys }}
+  {{ quote . }}: {{ get $old . | default (randAlphaNum 32 | b64enc) }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,12 @@
+{{- /* SPDX-License-Identifier: GPL-2.0-or-later */}}
+{{- if not .Values.serviceAccount.name }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "kbroker.metadata" (list . "") | nindent 2 }}
+  {{- with .Values.serviceAccount.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+{{- end }}

@@ -1,0 +1,22 @@
+{{- /* SPDX-License-Identifier: GPL-2.0-or-later */}}
+{{- if .Values.topics }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "kbroker.metadata" (list . "-topics") | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  # The brokers may be restarting while this runs.
+  backoffLimit: 2
+  template:
+    metadata:
+      labels:
+        {{- include "kbroker.release" . | nindent 8 }}
+        app.kubernetes.io/component: topics
+    spec:
+      {{- include "kbroker.client" (list . "topics" (dict "TOPICS" (toJson .Values.topics))) |
+        nindent 6 }}
+{{- end }}
