@@ -55,6 +55,9 @@ packages_for()
 		    command -v go >/dev/null || echo golang-go ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
 	containers) echo busybox-static ;;
+	helm)       echo python3 python3-yaml ;;
+	kubernetes) echo busybox-static e2fsprogs iproute2 mount openssl procps util-linux
+		    echo xfsprogs ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	litmus)     echo debian-archive-keyring xz-utils ;;

@@ -36,6 +36,7 @@
 #	testcontainers	run the image with Testcontainers for Java
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
+#	helm, kubernetes	render the chart; install it on a Kubernetes of one node
 #	disks		make the file systems and arrays of tests/faults/powercut/disks
 #	docs, coverage, model, litmus, conversations, selftests, examples, interop, kafkajs, librdkafka
 #	demo, serve, selftest, bench, bench-module, bench-counts	what these targets need
@@ -71,6 +72,7 @@ expand()
 	bench) echo tools kafka-peer confluent ;;
 	bench-module) echo "$(expand demo) source-7.3 kafka-peer mirrormaker interop nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
+	kubernetes) echo helm confluent s3 kubernetes ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
 	check)
@@ -82,10 +84,12 @@ expand()
 			echo "build-$kernel vm-$kernel"
 		done
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples pytest
+		echo helm
 		[ "$(kb_sample_kernel)" != uml ] ||
 			echo source-7.3 launcher serve-packages fault-clients
 		;;
-	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka kafka-peer model disks web" ;;
+	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs" \
+		      "kafka kafka-peer model disks web $(expand kubernetes)" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
 		    "mirrormaker nats confluent containers keycloak kafka-upstream" ;;
 	*)     echo "$1" ;;
@@ -252,6 +256,13 @@ fetch_mdadm()
 	publish "$dir"
 }
 
+# not_installed PACKAGE...: those of them and of their dependencies that this machine lacks
+not_installed()
+{
+	apt-get -s install --no-install-recommends "$@" |
+		awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }'
+}
+
 # Podman and Docker, with what they need and this machine lacks. Installing them would start services.
 fetch_containers()
 {
@@ -261,7 +272,22 @@ fetch_containers()
 	apt_update
 	kb_say "setup: unpacking Podman and Docker into the cache"
 	! available docker-cli || wanted+=(docker-cli)
-	mapfile -t missing < <(apt-get -s install --no-install-recommends "${wanted[@]}" | awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }')
+	mapfile -t missing < <(not_installed "${wanted[@]}")
+	unpack "$dir" "${wanted[@]}" "${missing[@]}"
+	publish "$dir"
+}
+
+# Kubernetes, and Debian's runtime for its containers. Installing that would start a service.
+fetch_kubernetes()
+{
+	local dir=$KB_CACHE/containerd missing
+	local wanted=(containerd runc containernetworking-plugins iptables)
+
+	fetch_conda kubernetes kubernetes-{server,node,client}=1.34 etcd coredns prometheus
+	[ ! -d "$dir" ] && [ -d "$KB_CACHE/kubernetes" ] && kb_has_apt || return 0
+	apt_update
+	kb_say "setup: unpacking containerd into the cache"
+	mapfile -t missing < <(not_installed "${wanted[@]}")
 	unpack "$dir" "${wanted[@]}" "${missing[@]}"
 	publish "$dir"
 }
@@ -360,6 +386,8 @@ fetch()
 	s3-servers) fetch_conda s3-servers minio-server seaweedfs libcurl=8.14 ;;
 	disks) fetch_mdadm ;;
 	containers) fetch_containers ;;
+	helm) fetch_conda helm kubernetes-helm ;;
+	kubernetes) fetch_kubernetes ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
 	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
 	fault-clients)
