@@ -103,7 +103,8 @@ MIRROR	:= $(shell $(PKG_CONFIG) --exists 'rdkafka >= 2.0' gnutls && echo $(BUILD
 # kbroker-serve is the command with libslirp. tools/build/serve builds it with all that it needs.
 serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o, \
 	$(wildcard $(addprefix $(TOP)/tools/kbroker-serve/,$1 protocol/*.c)))
-SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,sandbox)
+SERVE_OBJ := $(call serve_objects,*.c) \
+	$(patsubst %,$(BUILD)/daemon/tools/%.o,common/sandbox kbrokerd/net/authority)
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
 # The image's stand-ins for Kafka's tools reach other brokers with kafka-client.
@@ -186,7 +187,7 @@ $(BUILD)/client-obj/%.o: $(TOP)/tools/kafka-client/%.c | packages
 $(BUILD)/kbroker-serve: $(SERVE_OBJ) $(filter-out %/serve/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) \
 		$(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) -lslirp -lseccomp
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) -lslirp -lseccomp -lgnutls -lhogweed -lgmp
 
 $(BUILD)/serve-init: $(GUEST_OBJ)
 	@echo "  LD      $(notdir $@)"

@@ -17,7 +17,7 @@
 struct kbr_log;
 
 /**
- * struct kbr_log_remote - what only a tiered log needs, and nobody reads without a lock
+ * struct kbr_log_remote - the state of a tiered log that nobody reads without a lock
  * @history: which objects have the remote records
  * @expired: see &struct kbroker_tier_report; under kbr_log.lock
  * @overdue: see &struct kbroker_tier_report; under kbr_log.lock

@@ -934,7 +934,9 @@ static void take_disk(const struct kb_nl_msg *msg, void *arg)
 
 	kbd_put_u32(arg, KBD_NODE_ID, kb_attr_u32(msg->attrs[KBROKER_A_BROKER_ID]));
 	if (dir >= 0 && !fstatfs(dir, &fs)) {
-		kbd_put_u64(arg, KBD_NODE_DISK_SIZE, (u64)fs.f_blocks * fs.f_frsize);
+		/* Reserved blocks count neither as used nor as free. */
+		kbd_put_u64(arg, KBD_NODE_DISK_SIZE,
+			    (u64)(fs.f_blocks - fs.f_bfree + fs.f_bavail) * fs.f_frsize);
 		kbd_put_u64(arg, KBD_NODE_DISK_FREE, (u64)fs.f_bavail * fs.f_frsize);
 	}
 	if (dir >= 0)

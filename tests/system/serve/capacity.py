@@ -136,7 +136,9 @@ def reporting():
 def fourth_node():
     token = new_token()
     nodes = [Node(number, token) for number in (1, 2, 3, 4)]
-    nodes[3].data = volume("fourth", GIB)
+    # Its disk has the default size, which is far more than there is.
+    nodes[3].data = HOME / directory("fourth")
+    sh("mount", "-t", "tmpfs", "-o", f"size=1G,mode=700,uid={UID}", "fourth", nodes[3].data)
     start_all(nodes[:3], "--topic", "t:8")
     start_all(nodes[3:])
     wait_for(lambda: len(nodes[0].brokers()) == 4, PATIENCE)
