@@ -108,8 +108,8 @@ SERVE_OBJ := $(call serve_objects,*.c) \
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
 # The image's stand-ins for Kafka's tools reach other brokers with kafka-client.
-CLIENT_OBJ := $(patsubst $(TOP)/tools/kafka-client/%.c,$(BUILD)/client-obj/%.o, \
-	$(wildcard $(TOP)/tools/kafka-client/*.c))
+CLIENT_SRC := $(wildcard $(TOP)/tools/kbroker-serve/kafka-client/*.c)
+CLIENT_OBJ := $(patsubst %.c,$(BUILD)/kafka-client-obj/%.o,$(notdir $(CLIENT_SRC)))
 CLIENT	:= $(if $(MIRROR),$(BUILD)/kafka-client)
 
 all: $(DAEMON) $(TLSD) $(TOKEND) $(MIRROR) $(BUILD)/kbroker \
@@ -178,7 +178,7 @@ $(BUILD)/kafka-client: $(CLIENT_OBJ) $(patsubst %,$(BUILD)/serve-obj/%.o,keystor
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) \
 		-Wl,--no-as-needed $(shell $(PKG_CONFIG) --libs rdkafka gnutls)
 
-$(BUILD)/client-obj/%.o: $(TOP)/tools/kafka-client/%.c | packages
+$(BUILD)/kafka-client-obj/%.o: $(TOP)/tools/kbroker-serve/kafka-client/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
 	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Declarations for all files of kafka-client. main.c describes the program. */
-#ifndef KBROKER_KAFKA_CLIENT_H
-#define KBROKER_KAFKA_CLIENT_H
+#ifndef KBROKER_SERVE_KAFKA_CLIENT_H
+#define KBROKER_SERVE_KAFKA_CLIENT_H
 
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>
@@ -101,4 +101,4 @@ int kc_topic_delete(void);
 int kc_produce(void);
 int kc_consume(void);
 
-#endif /* KBROKER_KAFKA_CLIENT_H */
+#endif /* KBROKER_SERVE_KAFKA_CLIENT_H */
