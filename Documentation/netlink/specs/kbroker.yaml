@@ -1886,7 +1886,7 @@ attribute-sets:
         enum-as-flags: true
         doc: |
           Mechanisms with which clients can authenticate. A listener with this attribute
-          serves nobody else. PLAIN needs certificate, unless it is the only mechanism and the
+          serves nobody else. PLAIN needs certificate, unless the
           module's parameter plain_without_tls is set. Clients of OAUTHBEARER are disconnected
           unless the listener has uid or the broker uses ACLs.
         checks:
