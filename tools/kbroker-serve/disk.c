@@ -75,7 +75,7 @@ int64_t ks_disk_room(const struct ks_disk *disk)
 	       -(1LL << 20);
 }
 
-/* Returns the size for a disk that follows its file system, or 0 for any other. */
+/* Returns the size for a disk that follows its volume, or 0 for any other. */
 static int64_t followed_size(const struct ks_disk *disk)
 {
 	const struct ks_plan *plan = disk->plan;
@@ -83,7 +83,7 @@ static int64_t followed_size(const struct ks_disk *disk)
 
 	if (plan->disk_size || plan->temporary)
 		return 0;
-	size = ks_capacity(plan->data, disk->fd, HOST_RESERVE + FILES_RESERVE);
+	size = ks_capacity(plan->data, disk->fd, HOST_RESERVE + FILES_RESERVE) ?: plan->volume_size;
 	if (size)
 		ks_control_set("disk-follows", "1");
 	return size;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "broker/config_listeners.h"
@@ -16,6 +17,9 @@
 #include "shares.h"
 
 #define MIB		(1LL << 20)
+#define DISK_MIN	(256 * MIB)
+#define DISK_MAX	(16000000 * MIB)
+#define VOLUME_SIZE	"KBROKER_SERVE_VOLUME_SIZE"
 /* The script becomes one argument of bash. */
 #define SCRIPT_MAX	100000
 /* The guest mounts its disk here, over any share. */
@@ -55,13 +59,26 @@ static int read_place(struct ks_plan *plan)
 	return ks_directory_choose(plan);
 }
 
+static int read_volume_size(struct ks_plan *plan)
+{
+	const char *text = getenv(VOLUME_SIZE);
+	int64_t size;
+
+	if (!text || !*text)
+		return KB_OK;
+	if (!kb_read_size(text, &size))
+		return kb_usage(VOLUME_SIZE ": '%s' is not a size, such as 20Gi", text);
+	plan->volume_size = MIN(MAX(size - size % MIB, DISK_MIN), DISK_MAX);
+	return KB_OK;
+}
+
 static int read_sizes(struct ks_plan *plan)
 {
 	int64_t least = (64 + 64 * plan->nodes) * MIB;
 
 	plan->memory = 2 * least;
 	if (read_size("memory", least, MIB << 20, &plan->memory) ||
-	    read_size("disk-size", 256 * MIB, 16000000 * MIB, &plan->disk_size))
+	    read_size("disk-size", DISK_MIN, DISK_MAX, &plan->disk_size) || read_volume_size(plan))
 		return KB_USAGE;
 	ks_memory_fit(plan, least);
 	return KB_OK;

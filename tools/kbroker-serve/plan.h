@@ -70,6 +70,7 @@ struct ks_cluster {
  * @cluster: --cluster
  * @memory: the guest's memory in bytes
  * @disk_size: --disk-size, or 0
+ * @volume_size: the size of a volume that is not a file system of its own, or 0
  * @listeners: the listeners
  * @listener_count: their number
  * @web: the web page's addresses; there are none without the page
@@ -88,6 +89,7 @@ struct ks_plan {
 	struct ks_cluster cluster;
 	int64_t memory;
 	int64_t disk_size;
+	int64_t volume_size;
 	struct ks_listener listeners[KS_LISTENERS_MAX];
 	size_t listener_count;
 	struct ks_addresses web;

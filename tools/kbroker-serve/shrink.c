@@ -4,6 +4,7 @@
  * the goals and does the work, so the command has no state, and can be repeated at any time.
  */
 #include <errno.h>
+#include <jansson.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,6 +103,7 @@ static int read_nodes(void)
 	size_t pos = 0;
 	int ret;
 
+	node_count = 0;
 	kbd_begin(&request, KBD_STATUS);
 	ret = kb_outlook_ask(&request, &status, FAILURE) ?: kb_outlook_get(&outlook, FAILURE);
 	while (!ret && kbd_each(status.answer.msg.body, status.answer.msg.len, &pos, &attr))
@@ -144,14 +146,14 @@ static struct node *find_listed(const char *address)
 	return NULL;
 }
 
-static void mark_listed(char *const addresses[])
+static void mark_listed(char *const addresses[], bool remarks)
 {
 	for (; *addresses; addresses++) {
 		struct node *node = find_listed(*addresses);
 
 		if (node)
 			node->is_listed = true;
-		if (!node || node->was_leaving)
+		if (remarks && (!node || node->was_leaving))
 			kb_remark("%s is %s, so it does not count as a node that stays", *addresses,
 				  node ? "being decommissioned" : "no member of the cluster");
 	}
@@ -277,40 +279,55 @@ static int remove_nodes(int64_t timeout_ms)
 	return ret;
 }
 
-static int report(bool dry_run)
+/* Prints the nodes that are not listed, and adds their ids to @ids. */
+static void name_unlisted(json_t *ids, bool dry_run)
 {
-	if (!kb.json)
-		return KB_OK;
-	printf("{\"state\": \"%s\", \"nodes\": [", dry_run ? "planned" : "done");
-	for (size_t i = 0, printed = 0; i < node_count; i++)
-		if (!nodes[i].is_listed)
-			printf("%s%u", printed++ ? ", " : "", nodes[i].id);
-	puts("]}");
-	return kb_out_check();
+	for_each_node(node) {
+		if (node->is_listed)
+			continue;
+		json_array_append_new(ids, json_integer(node->id));
+		if (!kb.json && !kb.quiet)
+			printf("node %u at %s %s\n", node->id, node->address,
+			       dry_run ? "would leave" : "is leaving");
+	}
 }
 
+static bool all_are_listed(void)
+{
+	for_each_node(node)
+		if (!node->is_listed)
+			return false;
+	return true;
+}
+
+/* A node that has left can be restarted and join again while others drain, so this looks again. */
 static int shrink(char *const addresses[], int64_t timeout_ms)
 {
 	bool dry_run = kb_opt_has("dry-run");
-	size_t leaving = 0;
-	int ret = read_nodes();
+	json_t *ids = json_array();
+	int ret;
 
-	if (ret != KB_OK)
-		return ret;
-	mark_listed(addresses);
-	for_each_node(node)
-		leaving += !node->is_listed;
-	if (!leaving) {
-		kb_remark("the cluster has no other nodes, so none has to leave");
-		return report(dry_run);
+	while ((ret = read_nodes()) == KB_OK) {
+		mark_listed(addresses, !json_array_size(ids));
+		if (all_are_listed())
+			break;
+		ret = check_replicas() ?: check_majority();
+		if (ret != KB_OK)
+			break;
+		name_unlisted(ids, dry_run);
+		ret = kb_out_check() ?: dry_run ? KB_OK : remove_nodes(timeout_ms);
+		if (ret != KB_OK || dry_run)
+			break;
 	}
-	ret = check_replicas() ?: check_majority();
-	for_each_node(node)
-		if (ret == KB_OK && !node->is_listed && !kb.json && !kb.quiet)
-			printf("node %u at %s %s\n", node->id, node->address,
-			       dry_run ? "would leave" : "is leaving");
-	return ret ?: kb_out_check() ?: (dry_run ? KB_OK : remove_nodes(timeout_ms)) ?:
-	       report(dry_run);
+	if (ret == KB_OK && !json_array_size(ids))
+		kb_remark("the cluster has no other nodes, so none has to leave");
+	if (ret == KB_OK && kb.json) {
+		printf("{\"state\": \"%s\", \"nodes\": ", dry_run ? "planned" : "done");
+		json_dumpf(ids, stdout, 0);
+		puts("}");
+	}
+	json_decref(ids);
+	return ret ?: kb_out_check();
 }
 
 /* As process 1 of a container, the command would otherwise ignore these signals. */

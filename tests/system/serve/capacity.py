@@ -97,6 +97,17 @@ def given_size():
     say(size_of(data) > 700 * MIB, "only while it is given", size_of(data))
 
 
+def told_size():
+    def size_with(data, text):
+        call("-d", data, "--", "true",
+             program=("env", f"KBROKER_SERVE_VOLUME_SIZE={text}", *AS_USER, "kbroker-serve"))
+        return size_of(data)
+    data = HOME / directory("folder")
+    equal("in a folder, the disk follows the size that a variable tells, but never shrinks",
+          [size_with(data, text) for text in ("1Gi", "2Gi", "300Mi")], [GIB, 2 * GIB, 2 * GIB])
+    say(size_with(volume("told", GIB), "20Gi") < GIB, "a file system's own size counts more")
+
+
 def limits():
     equal("a tiny volume gets the smallest disk", new_size(volume("tiny", 200 * MIB)), 256 * MIB)
     limited = ("prlimit", f"--fsize={GIB}", *AS_USER, "kbroker-serve")
@@ -156,7 +167,7 @@ def with_loop_devices():
     except RuntimeError:
         skip("volumes", "only root can mount them, and only with loop devices")
         return ()
-    return following, given_size, limits, sharing, fourth_node
+    return following, given_size, told_size, limits, sharing, fourth_node
 
 
 os.chdir(HOME)

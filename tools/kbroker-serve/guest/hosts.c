@@ -535,6 +535,21 @@ static void return_as_empty(void)
 		wait_for_brokers();
 }
 
+/* A node that cannot return must end, or nobody would restart it. */
+static void return_or_end(void)
+{
+	pid_t pid = must_fork();
+
+	if (!pid) {
+		return_as_empty();
+		exit(0);
+	}
+	if (wait_for(pid)) {
+		kill(1, SIGHUP);
+		exit(1);
+	}
+}
+
 static bool must_return(void)
 {
 	return exists(DAEMON "/" KBD_LEFT) && peers_count() > 1;
@@ -562,7 +577,7 @@ void hosts_with_controller(void (*step)(void))
 		return;
 	for (; !is_active(); sleep(1))
 		if (must_return())
-			return_as_empty();
+			return_or_end();
 	warnx("this node has a controller now");
 	pid = must_fork();
 	if (!pid)

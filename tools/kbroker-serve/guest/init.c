@@ -175,7 +175,9 @@ static void reap(int signals)
 
 	if (read(signals, &caught, sizeof(caught)) < 0)
 		return;
-	if (caught.ssi_signo != SIGCHLD && starter)
+	if (caught.ssi_signo == SIGHUP && caught.ssi_code == SI_USER && !stopper)
+		errx(1, "this node cannot join its cluster again");
+	if ((caught.ssi_signo == SIGUSR1 || caught.ssi_signo == SIGUSR2) && starter)
 		ks_send(control, KS_OPEN, &(uint8_t){ caught.ssi_signo == SIGUSR2 }, 1);
 	while (!waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) && child.si_pid) {
 		read_line(TEXT("/proc/%d/comm", child.si_pid), name, sizeof(name));
@@ -314,6 +316,7 @@ int main(void)
 	sessions = network_listen(KS_PORT_SESSIONS);
 	sigemptyset(&caught);
 	sigaddset(&caught, SIGCHLD);
+	sigaddset(&caught, SIGHUP);
 	sigaddset(&caught, SIGUSR1);
 	sigaddset(&caught, SIGUSR2);
 	sigprocmask(SIG_BLOCK, &caught, NULL);
