@@ -1,11 +1,43 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The command "produce": one record for each line, which is split as "kbroker produce" does it. */
+#include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client.h"
 
 #define BOM	"\xef\xbb\xbf"
+
+static volatile sig_atomic_t stop_signal;
+
+static void stop(int number)
+{
+	stop_signal = number;
+}
+
+/* Failures are reported while the input is idle, and a signal ends the input. */
+static ssize_t read_input(void *client, char *buffer, size_t size)
+{
+	struct pollfd input = { STDIN_FILENO, POLLIN };
+
+	while (!stop_signal) {
+		if (poll(&input, 1, 100) > 0)
+			return read(STDIN_FILENO, buffer, size);
+		rd_kafka_poll(client, 0);
+	}
+	return 0;
+}
+
+static FILE *open_input(rd_kafka_t *client)
+{
+	struct sigaction action = { .sa_handler = stop, .sa_flags = SA_RESTART };
+
+	sigaction(SIGINT, &action, NULL);
+	sigaction(SIGTERM, &action, NULL);
+	return kc_allocated(fopencookie(client, "r", (cookie_io_functions_t){ read_input }));
+}
 
 static void check_delivery(rd_kafka_t *client, const rd_kafka_message_t *record, void *unused)
 {
@@ -68,16 +100,22 @@ int kc_produce(void)
 	char *line = NULL;
 	ssize_t length;
 	size_t room;
+	FILE *input;
 
 	if (!topic)
 		kc_fail("cannot use the topic: %s", rd_kafka_err2str(rd_kafka_last_error()));
 	if (separator && !separator[0])
 		kc_fail("key.separator is empty");
 	kc_await_topic(client, topic);
-	for (; (length = getline(&line, &room, stdin)) > 0; is_first = false) {
+	input = open_input(client);
+	for (; (length = getline(&line, &room, input)) > 0; is_first = false) {
 		int skipped = separator && !strncmp(line, BOM, 3) ? 3 : 0;
 		bool ends_with_cr;
 
+		if (stop_signal && line[length - 1] != '\n') {
+			kc_warn("the last line is not sent, because a signal has cut it short");
+			break;
+		}
 		length -= line[length - 1] == '\n';
 		ends_with_cr = length && line[length - 1] == '\r';
 		if (is_first && separator) {
@@ -88,10 +126,10 @@ int kc_produce(void)
 		length -= has_crlf && ends_with_cr;
 		send_line(client, topic, line + skipped, length - skipped, separator);
 	}
-	if (!feof(stdin))
+	if (!feof(input))
 		kc_fail("cannot read the input: %m");
 	/* Each record ends in check_delivery(), at the latest after message.timeout.ms. */
 	while (rd_kafka_flush(client, 1000))
 		;
-	return 0;
+	return stop_signal ? 128 + stop_signal : 0;
 }

@@ -10,7 +10,7 @@ shopt -s extglob
 tool=${0##*/} servers='' words=("$@") option='' name='' value=''
 # Each tool names the command of kbroker that can do more.
 instead=''
-# "remote" is set if the tool acts as a Kafka client. It has to if "needs_client" is set.
+# "remote" is set if the tool acts as a Kafka client. "needs_client" is the setting that demands it.
 remote='' needs_client='' setting_count=0
 unset "${!KAFKA_CLIENT_SETTING_@}" KAFKA_CLIENT_FILE KAFKA_CLIENT_TEXT
 
@@ -90,8 +90,20 @@ take_client_file()
 {
 	take value
 	export KAFKA_CLIENT_FILE=$value
-	# A pipe can be read only once.
-	[[ ! -p $value ]] || { KAFKA_CLIENT_TEXT=$(<"$value"); export KAFKA_CLIENT_TEXT; }
+}
+
+# be_client: A pipe can be read only once, and kafka-client does not get the script's input.
+be_client()
+{
+	local file=${KAFKA_CLIENT_FILE-}
+
+	remote=yes
+	if [[ $file = /dev/stdin || $file -ef /proc/self/fd/0 ]]; then
+		KAFKA_CLIENT_TEXT=$(cat)
+	elif [ -p "$file" ]; then
+		KAFKA_CLIENT_TEXT=$(<"$file")
+	fi
+	export KAFKA_CLIENT_TEXT
 }
 
 # client_setting NAME VALUE
@@ -123,10 +135,10 @@ is_own()
 }
 
 # find_broker: sets "server" to the entry of --bootstrap-server that is this container's broker, or
-# else sets "remote". It fails with "problem" if only that broker is meant, and is not ready.
+# else sets "remote". It fails with "problem" if an entry may be that broker, and is not ready.
 find_broker()
 {
-	local list host port address has_others=''
+	local list host port address is_near=''
 
 	IFS=', ' read -ra list <<<"${servers//[\"\']/}"
 	[ ${#list[@]} -gt 0 ] || fail "--bootstrap-server is missing"
@@ -134,21 +146,26 @@ find_broker()
 	for server in "${list[@]}"; do
 		[[ $server =~ ^\[?([^]]+)\]?:([0-9]+)$ ]] || fail "'$server' is not HOST:PORT"
 		host=${BASH_REMATCH[1]} port=${BASH_REMATCH[2]}
-		# Containers can share their addresses, so only one that runs a broker has its own.
-		if [ -n "$needs_client" ] || ! has_broker ||
-			! address=$(local_address "$host"); then
-			has_others=yes
-		elif ! nc -z -w 5 "$address" "$port" 2>/dev/null ||
-			! status=$(kbroker-serve status --json </dev/null 2>/dev/null); then
+		address=$(local_address "$host") || continue
+		if [ -n "$needs_client" ]; then
+			is_near=yes
+		elif ! nc -z -w 5 "$address" "$port" 2>/dev/null; then
+			problem="no broker is ready at $server"
+		elif ! has_broker; then
+			# The port is that of a container which shares its addresses with this one.
+			continue
+		elif ! status=$(kbroker-serve status --json </dev/null 2>/dev/null); then
 			problem="no broker is ready at $server"
 		elif is_own "$address" "$port"; then
 			return
-		else
-			has_others=yes
 		fi
 	done
-	[ -n "$has_others" ] || return
-	remote=yes servers=$(IFS=, && echo "${list[*]}")
+	[ -z "$problem" ] || return
+	if [[ -n $is_near && ! -v KAFKA_CLIENT_FILE ]] && has_broker; then
+		say "because of $needs_client, this tool needs credentials like any Kafka client"
+	fi
+	servers=$(IFS=, && echo "${list[*]}")
+	be_client
 }
 
 has_broker() { pidof kbroker-serve >/dev/null || kbroker-serve status -q </dev/null &>/dev/null; }
