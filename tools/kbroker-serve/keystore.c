@@ -59,6 +59,8 @@ struct certificate {
  * @keys: the keys that are decrypted
  * @key_count: their number
  * @has_key: it has a key, decrypted or not
+ * @is_javas: Java has written this store of PKCS#12
+ * @doubted: a certificate that has a name, but is not trusted, or NULL
  * @is_cut: GnuTLS may have dropped a part of it
  * @err: the error of GnuTLS for a certificate that it cannot read, or 0
  */
@@ -70,6 +72,8 @@ struct contents {
 	gnutls_x509_privkey_t *keys;
 	size_t key_count;
 	bool has_key;
+	bool is_javas;
+	gnutls_x509_crt_t doubted;
 	bool is_cut;
 	int err;
 };
@@ -216,16 +220,19 @@ static enum ks_keystore_error read_jks(struct contents *all)
 }
 
 /*
- * GnuTLS does not show the attribute with which Java marks a trusted certificate. But such an entry
- * is named by its alias, whereas an issuer in a chain is named by its subject, or not at all.
+ * GnuTLS does not show the attribute with which Java marks a trusted certificate. But Java names
+ * such an entry by its alias, and an issuer in a chain by its subject. These subjects, and key ids
+ * that are times, tell its stores from those of OpenSSL, in which an issuer can have any name.
  */
-static enum ks_jks_kind kind_in_bag(gnutls_pkcs12_bag_t bag, int i)
+static enum ks_jks_kind kind_in_bag(struct contents *all, gnutls_pkcs12_bag_t bag, int i)
 {
 	gnutls_datum_t id = { 0 };
 	char *name = NULL;
 
 	gnutls.pkcs12_bag_get_key_id(bag, i, &id);
 	gnutls.pkcs12_bag_get_friendly_name(bag, i, &name);
+	if (id.size ? has_text(id.data, id.size, "Time ") : name && strstr(name, "CN="))
+		all->is_javas = true;
 	return id.size ? KS_JKS_OWN : name && !strchr(name, '=') ? KS_JKS_TRUSTED : KS_JKS_ISSUER;
 }
 
@@ -248,7 +255,7 @@ static enum ks_keystore_error read_bag(struct contents *all, gnutls_pkcs12_bag_t
 		int type = gnutls.pkcs12_bag_get_type(bag, i);
 
 		if (type == GNUTLS_BAG_CERTIFICATE)
-			add_certificate(all, &data, kind_in_bag(bag, i));
+			add_certificate(all, &data, kind_in_bag(all, bag, i));
 		else if (type == GNUTLS_BAG_PKCS8_ENCRYPTED_KEY)
 			add_key(all, &data, import_pkcs8);
 		else if (type == GNUTLS_BAG_PKCS8_KEY)
@@ -309,6 +316,12 @@ static enum ks_keystore_error read_pkcs12(struct contents *all)
 	/* OpenSSL gives no names to certificates, and without a key they are no chain. */
 	for (size_t i = 0; !all->has_key && i < all->count; i++)
 		all->certificates[i].kind = KS_JKS_TRUSTED;
+	for (size_t i = 0; all->has_key && !all->is_javas && i < all->count; i++) {
+		if (all->certificates[i].kind != KS_JKS_TRUSTED)
+			continue;
+		all->certificates[i].kind = KS_JKS_ISSUER;
+		all->doubted = all->certificates[i].x509;
+	}
 	return error;
 }
 
@@ -359,6 +372,8 @@ static const char *losses(const struct contents *all)
 /* Java also trusts the certificate of each key, but not its issuers. */
 static enum ks_keystore_error put_trusted(struct contents *all)
 {
+	char subject[128] = "";
+
 	for (size_t i = 0; i < all->count; i++)
 		if (all->certificates[i].kind != KS_JKS_ISSUER)
 			put_certificate(all->pem, all->certificates[i].x509);
@@ -366,6 +381,11 @@ static enum ks_keystore_error put_trusted(struct contents *all)
 		return tell(all, KS_KEYSTORE_UNUSABLE, "it has no certificate%s", losses(all));
 	if (*losses(all))
 		tell(all, KS_KEYSTORE_OK, "it may be trusted only in part%s", losses(all));
+	if (!all->doubted)
+		return KS_KEYSTORE_OK;
+	gnutls.x509_crt_get_dn(all->doubted, subject, &(size_t){ sizeof(subject) });
+	tell(all, KS_KEYSTORE_OK, "'%s' is not trusted, because it may only belong to a key; %s",
+	     subject, "use a truststore without keys");
 	return KS_KEYSTORE_OK;
 }
 

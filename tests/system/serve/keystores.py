@@ -135,6 +135,33 @@ def formats():
         say("hunter2" not in broker.said(), "no message has a password", broker.said())
 
 
+def skipped():
+    """Version 0.6.0 skipped each listener with JKS, so these files started."""
+    named = by_openssl("named.p12", "one", "-caname", "root", "-caname", "middle")
+    for line, address, reason in (
+            ("listeners.require.authentication=true", "0.0.0.0:9093", "needs SASL or"),
+            ("listeners.require.authentication=true", ":9093", "needs SASL or"),
+            ("ssl.client.auth=true", "127.0.0.1:9093", "must be none, requested or required"),
+            ("listener.name.ssl.ssl.client.auth=none", "127.0.0.2:9092", "shares its port")):
+        file = write("skipped.properties", "\n".join((
+            f"listeners=PLAINTEXT://127.0.0.1:9092,SSL://{address}", "ssl.keystore.type=JKS",
+            f"ssl.keystore.location={named}", f"ssl.keystore.password={STORE}",
+            f"ssl.truststore.location={HOME}/trust.jks", line)))
+        result = call("-d", "formats", "-c", file, "--", "true")
+        ends(f"with {line}, {address} is skipped", result, 0,
+             f"listener SSL:\\S+ has no effect: .*{reason}")
+
+
+def named_issuers():
+    with Broker("-d", "images", env=env(
+            LISTENERS="SSL://127.0.0.1:9093", SSL_CLIENT_AUTH="required",
+            SSL_KEYSTORE_LOCATION="named.p12", SSL_KEYSTORE_PASSWORD=STORE,
+            SSL_TRUSTSTORE_LOCATION="named.p12", SSL_TRUSTSTORE_PASSWORD=STORE)) as broker:
+        equal("a name does not make the issuer of a key trusted", subject(9093, "bob"), None)
+        say(re.search("named.p12: .*CN=.* is not trusted", broker.said()),
+            "the start names that issuer", broker.said())
+
+
 def confluent():
     secrets = Path("/etc/kafka/secrets")
     secrets.mkdir(parents=True, exist_ok=True)
@@ -185,4 +212,4 @@ def refusals():
 if not shutil.which("keytool"):
     skip_all("the stores are made with keytool, which is missing")
 tls.make_certificates()
-run(make_stores, formats, confluent, bitnami, refusals)
+run(make_stores, formats, skipped, named_issuers, confluent, bitnami, refusals)

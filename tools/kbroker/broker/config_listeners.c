@@ -13,6 +13,7 @@
 #include "clients/listener.h"
 #include "common/hosts.h"
 #include "kbroker.h"
+#include "kernel/configs.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
 
@@ -148,6 +149,53 @@ static bool asks_for_certificates(const struct kb_server_file *file, const struc
 	return prop && strcasecmp(prop->value, "none");
 }
 
+static bool is_any_host(const char *host)
+{
+	return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::") || !strcmp(host, "*");
+}
+
+static bool has_sasl(const char *as)
+{
+	return !strncasecmp(as, "SASL_", 5);
+}
+
+/* Does another listener of the file have the port of @of, at another address? */
+static bool shares_port(const struct kb_server_file *file, const struct listener *of)
+{
+	const char *next = setting(file, &all, "listeners")->value, *colon;
+	unsigned int count = 0;
+	char *item;
+
+	while ((item = kb_file_item(next, &next))) {
+		colon = strrchr(item, ':');
+		/* without a port it may have this one */
+		count += !colon || !isdigit((unsigned char)colon[1]) || atoi(colon + 1) == of->port;
+		free(item);
+	}
+	return count > 1;
+}
+
+static bool has_own_settings(const struct kb_server_file *file, const struct listener *of)
+{
+	return own(file, of, "ssl.*") || own(file, of, "sasl.enabled.mechanisms");
+}
+
+/* Does listeners.require.authentication forbid this listener with TLS outside loopback? */
+static bool lacks_authentication(const struct kb_server_file *file, const struct listener *of)
+{
+	const struct kb_property *require = setting(file, &all, "listeners.require.authentication");
+	const struct kb_property *auth = setting(file, of, "ssl.client.auth");
+	const char *given = kb_config_given("listeners.require.authentication");
+	const char *value = given ? strchr(given, '=') + 1 : require ? require->value : "";
+	const char *word = kb_opt_get("client-auth") ?: auth ? auth->value :
+			   kb_opt_has("client-ca") ? "required" : "none";
+	char *as = kb_file_protocol_of(file, of->name);
+	bool authenticates = has_sasl(as) || !strcasecmp(word, "required");
+
+	free(as);
+	return *value && strcasecmp(value, "false") && !authenticates;
+}
+
 static const char *lacks_address(const struct kb_server_file *file, const struct listener *of)
 {
 	char host[KBROKER_HOST_MAX + 1], ip[INET6_ADDRSTRLEN] = "0.0.0.0";
@@ -161,9 +209,13 @@ static const char *lacks_address(const struct kb_server_file *file, const struct
 	free(given);
 	if (is_unfilled)
 		return "its advertised address has a placeholder";
-	if (!is_valid || (*host && strcmp(host, "*") && kbd_look_up(host, ip)) ||
+	if (!is_valid || (!is_any_host(host) && kbd_look_up(host, ip)) ||
 	    kb_try_listen(ip, port))
 		return "this machine cannot listen at its address";
+	if (has_own_settings(file, of) && shares_port(file, &(struct listener){ of->name, port }))
+		return "it has settings of its own, but shares its port";
+	if (!kb_is_loopback(ip) && lacks_authentication(file, of))
+		return "with listeners.require.authentication, it needs SASL or client auth";
 	return NULL;
 }
 
@@ -174,14 +226,20 @@ static const char *lacks_address(const struct kb_server_file *file, const struct
 static const char *lacks_for_store(const struct kb_server_file *file, const struct listener *of)
 {
 	const struct kb_property *listeners = setting(file, &all, "listeners"), *trust;
+	const struct kb_property *auth = setting(file, of, "ssl.client.auth");
 	const char *why;
 
 	if (!listeners || listeners->origin)
 		return NULL;
 	why = file->store_flaw(of->name, keystore(file, of)->value, false) ?:
 	      lacks_address(file, of);
-	if (why || !asks_for_certificates(file, of) || kb_opt_has("client-ca"))
+	if (why || !asks_for_certificates(file, of))
 		return why;
+	if (!kb_opt_has("client-auth") && strcasecmp(auth->value, "required") &&
+	    strcasecmp(auth->value, "requested"))
+		return "ssl.client.auth must be none, requested or required";
+	if (kb_opt_has("client-ca"))
+		return NULL;
 	trust = store(file, of, "ssl.truststore.location", "ssl.truststore.certificates");
 	if (!trust || trust->value[0] == '-')
 		return "ssl.client.auth needs ssl.truststore.location";
@@ -240,11 +298,6 @@ static const char *prefix_of(const char *as)
 	if (!strcasecmp(sasl ? as + 5 : as, "SSL"))
 		return sasl ? "SASL_SSL://" : "SSL://";
 	return sasl ? "SASL_PLAINTEXT://" : "";
-}
-
-static bool is_any_host(const char *host)
-{
-	return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::") || !strcmp(host, "*");
 }
 
 /* Have the hosts @a and @b an address in common? */
@@ -376,34 +429,13 @@ static bool has_tls(const char *as)
 	return !strcasecmp(as, "SSL") || !strcasecmp(as, "SASL_SSL");
 }
 
-static bool has_sasl(const char *as)
-{
-	return !strncasecmp(as, "SASL_", 5);
-}
-
-/* Does another listener of the file have the port of @of, at another address? */
-static bool shares_port(const struct kb_server_file *file, const struct listener *of)
-{
-	const char *next = setting(file, &all, "listeners")->value, *colon;
-	unsigned int count = 0;
-	char *item;
-
-	while ((item = kb_file_item(next, &next))) {
-		colon = strrchr(item, ':');
-		/* without a port it may have this one */
-		count += !colon || !isdigit((unsigned char)colon[1]) || atoi(colon + 1) == of->port;
-		free(item);
-	}
-	return count > 1;
-}
-
 /* the settings listener.name.NAME.* of a listener with the protocol @as */
 static int take_own(struct kb_server_file *file, const struct listener *of, const char *as)
 {
 	const struct kb_property *auth = setting(file, &all, "ssl.client.auth");
 	bool own_auth = own(file, of, "ssl.client.auth");
 
-	if ((own(file, of, "ssl.*") || own(file, of, "sasl.enabled.mechanisms")) && shares_port(file, of)) {
+	if (has_own_settings(file, of) && shares_port(file, of)) {
 		kb_file_where(file, file->listeners_line);
 		return kb_fail(EINVAL, NULL, "listener %s has settings of its own, so each listener needs another port",
 			       of->name);
