@@ -6,7 +6,7 @@ import re
 
 from listener_client import array
 from sasl_lib import handshake, produced, try_login
-from serve_clients import METADATA, connect
+from serve_clients import METADATA, connect, kcat
 from serve_hosts import Node, new_token
 from serve_lib import Broker, run, write
 from tap import equal, say
@@ -57,7 +57,9 @@ def mechanisms_and_super_users():
               [TOPIC_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, 0])
         say("as long as" not in broker.said(), "an authorizer uses them", broker.said())
     with Broker("-d", "sasl", "-c", write("super.properties", "super.users=User:a,User:c"),
-                env=SASL):
+                env=SASL) as broker:
+        say(re.search("warning: .*has no super user.*User:admin;User:ops", broker.said()),
+            "a broker that is left without a super user warns of it", broker.said())
         equal("a list without a valid entry replaces the disk's", write_as("c"),
               TOPIC_AUTHORIZATION_FAILED)
 
@@ -95,6 +97,7 @@ def in_a_cluster():
     said = node.launcher.said()
     say(cluster_id(node.address) == OTHER and "CLUSTER_ID has no effect: the token" in said,
         "a cluster has the id of its token, and says so", said)
+    say("kbroker-serve token --cluster-id" in said, "it names the option that sets the id", said)
     say("ALONE" not in said, "it does not warn of ZooKeeper", said)
 
 
@@ -105,6 +108,10 @@ def zookeeper():
             "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "3"}) as broker:
         say(re.search("(?s)RUNS ALONE.*shares no topics.*KBROKER_SERVE_JOIN", broker.said()),
             "a broker of a ZooKeeper starts, and warns that it runs alone", broker.said())
+        broker.sh("kbroker topic create t")
+        kcat("-P", "-t", "t", given="one\n")
+        equal("it serves a producer and a group, despite the replication factors",
+              kcat("-G", "g", "-o", "beginning", "-c", "1", "-q", "t").strip(), "one")
 
 
 run(mechanisms_and_super_users, cluster_ids, in_a_cluster, zookeeper)

@@ -77,12 +77,13 @@ static const char *kind_of_node(void)
 }
 
 /* The last character has spare bits, which Kafka's tools ignore. */
-static void remark_on_id(const char *id, const char *why)
+static void remark_on_id(const char *id, const char *why, const char *hint)
 {
 	const char *wanted = setting("wanted-cluster-id");
 
 	if (wanted && strncmp(wanted, id, strlen(wanted) - 1) && !setting("quiet"))
-		warnx("%s has no effect: %s%s", setting("wanted-cluster-id-origin"), why, id);
+		warnx("%s has no effect: %s%s%s", setting("wanted-cluster-id-origin"), why, id,
+		      hint);
 }
 
 /*
@@ -97,15 +98,16 @@ static const char *choose_cluster_id(void)
 		notes_write(CLUSTER_ID, ARGV(setting("wanted-cluster-id")));
 	shown = *notes_read(CLUSTER_ID) ?: "";
 	if (setting("cluster-host")) {
-		remark_on_id(setting("cluster-id"), "the token gives the cluster id ");
+		remark_on_id(setting("cluster-id"), "the token gives the cluster id ",
+			     "; 'kbroker-serve token --cluster-id' chooses that of a new cluster");
 		if (*shown && !*stored(META, "cluster.id"))
 			warnx("warning: in a cluster, clients see another cluster id than %s; %s",
 			      shown, "restart them when the cluster has formed");
 	} else if (nodes > 1) {
-		remark_on_id("", "the cluster of --nodes makes its own id");
+		remark_on_id("", "the cluster of --nodes makes its own id", "");
 	} else {
 		remark_on_id(*shown ? shown : stored(META, "directory.id"),
-			     "only a new disk takes it, and this one keeps the cluster id ");
+			     "only a new disk takes it, and this one keeps the cluster id ", "");
 	}
 	return shown;
 }
@@ -150,11 +152,20 @@ static void remark_on_super_users(void)
 {
 	const char *config, *name = "authorizer.class.name";
 
-	for (size_t i = 0; !setting("quiet") && (config = setting_nth("config", i)); i++)
-		if (strstr(config, "super.users=") == config && strstr(config, "User:") &&
-		    !*(configs_value(1, "config", name) ?:
-		       configs_value(1, "all brokers", name) ?: ""))
+	for (size_t i = 0; (config = setting_nth("config", i)); i++) {
+		bool is_used;
+
+		if (strstr(config, "super.users=") != config)
+			continue;
+		is_used = *(configs_value(1, "config", name) ?:
+			    configs_value(1, "all brokers", name) ?: "");
+		/* The launcher leaves this of a list without a valid entry. */
+		if (is_used && !strcmp(config, "super.users=;"))
+			warnx("warning: super.users has no valid entry, so the broker has %s",
+			      "no super user; write it like User:admin;User:ops");
+		else if (!is_used && strstr(config, "User:") && !setting("quiet"))
 			warnx("super.users has no effect as long as %s is not set", name);
+	}
 }
 
 void brokers_fill(void)
