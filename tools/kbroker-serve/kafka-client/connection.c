@@ -30,8 +30,8 @@ void kc_note_error(rd_kafka_t *client, int err, const char *reason, void *unused
 	if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && !strstr(reason, "Local: "))
 		kc_fail("the login failed: %s%s", last_error,
 			strstr(reason, "SCRAM") && rd_kafka_version() < SCRAM_VERSION ?
-			"\n  check the password; Apache Kafka 4 also refuses this client's SCRAM" :
-			"");
+			"\n  check the user name and password; if the broker is Apache Kafka 4, "
+			"it refuses this client's SCRAM even if they are right" : "");
 	if (strstr(reason, "certificate verify failed"))
 		kc_fail("the broker's certificate is not trusted, or is for another host: %s",
 			last_error);

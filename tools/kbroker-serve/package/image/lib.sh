@@ -16,6 +16,8 @@ unset "${!KAFKA_CLIENT_SETTING_@}" KAFKA_CLIENT_FILE KAFKA_CLIENT_TEXT
 
 say() { printf '%s: %s\n' "$tool" "$1" >&2; }
 
+trimmed() { local text=${1##+([[:space:]])}; printf %s "${text%%+([[:space:]])}"; }
+
 # fail MESSAGE [HINT]
 fail()
 {
@@ -69,12 +71,23 @@ take_setting()
 	name=${value%%=*} value=${value#*=}
 }
 
+# The advice has the address of this container's broker, if there is one.
+refuse_zookeeper()
+{
+	local own
+
+	own=$(kbroker-serve status --json </dev/null 2>/dev/null |
+		jq -r '.listeners[0].bootstrap_servers // empty | split(",")[0]')
+	fail "kbroker has no ZooKeeper" \
+		"replace $option and its value with --bootstrap-server ${own:-HOST:PORT}"
+}
+
 # other_option USAGE: handles the options of all tools, and refuses the rest
 other_option()
 {
 	case $option in
 	--bootstrap-server|--broker-list) take servers ;;
-	--zookeeper) fail "kbroker has no ZooKeeper" "give --bootstrap-server localhost:PORT" ;;
+	--zookeeper) refuse_zookeeper ;;
 	-h|--help)
 		echo "usage: $tool --bootstrap-server HOST:PORT $1"
 		echo "This stands in for Kafka's tool." \
@@ -183,6 +196,15 @@ connect()
 {
 	find_broker || fail "$problem"
 	if [ -n "$remote" ]; then kbroker wait || exit; else skip_client_file; fi
+}
+
+# connect_to_own WHAT: the same for what kafka-client cannot manage
+connect_to_own()
+{
+	find_broker || fail "$problem"
+	[ -z "$remote" ] || fail "managing the $1 of another container's broker is not available" \
+		"run this in a broker's container, with its own address in --bootstrap-server"
+	skip_client_file
 }
 
 # find_topics [PATTERN]: sets "topics". Unless a topic has that very name, it is a regular
