@@ -168,26 +168,33 @@ static bool is_other(const struct ks_plan *plan, const char *voter)
 	       kb_try_listen(ip, 0) == -EADDRNOTAVAIL;
 }
 
-int ks_cluster_take_voters(struct ks_plan *plan, const char *voters, const char *roles)
+int ks_cluster_check_roles(const struct ks_plan *plan, const char *voters, const char *roles)
 {
-	bool votes = !roles || !*roles || strcasestr(roles, "controller");
+	if (!roles || !*roles)
+		return KB_OK;
+	if (!strcasestr(roles, "broker"))
+		return kb_fail(EINVAL, COMBINED, "process.roles=%s: each node must have a broker",
+			       roles);
+	if (!plan->cluster.has_peers && voters && voters[strspn(voters, ", \t")] &&
+	    !strcasestr(roles, "controller"))
+		return kb_fail(EINVAL, COMBINED,
+			       "process.roles=%s: each node must be a controller, too", roles);
+	return KB_OK;
+}
+
+int ks_cluster_take_voters(struct ks_plan *plan, const char *voters)
+{
 	bool has_address = plan->cluster.host, has_other = false;
 	size_t count = 0;
 	int ret = KB_OK;
 	char *item;
 
-	if (roles && *roles && !strcasestr(roles, "broker"))
-		return kb_fail(EINVAL, COMBINED, "process.roles=%s: each node must have a broker",
-			       roles);
 	if (plan->cluster.has_peers || !voters)
 		return KB_OK;
 	for (const char *rest = voters; (item = kb_file_item(rest, &rest)); free(item)) {
 		count++;
 		has_other |= count == 1 && is_other(plan, item);
 	}
-	if (count && !votes)
-		return kb_fail(EINVAL, COMBINED,
-			       "process.roles=%s: each node must be a controller, too", roles);
 	if (!count || (count == 1 && !has_other))
 		return KB_OK;
 	for (const char *rest = voters; !ret && (item = kb_file_item(rest, &rest)); free(item))

@@ -10,13 +10,15 @@ struct kb_setup;
 /** ks_cluster_read() - read --cluster, --join and their variables into @plan->cluster */
 int ks_cluster_read(struct ks_plan *plan);
 
+/** ks_cluster_check_roles() - refuse process.roles unless they fit; both texts may be NULL */
+int ks_cluster_check_roles(const struct ks_plan *plan, const char *voters, const char *roles);
+
 /**
  * ks_cluster_take_voters() - form the cluster that Kafka's settings describe, or refuse them
  * @plan: has its node_id, and is left as it is for a single broker or after --join
  * @voters: controller.quorum.voters or controller.quorum.bootstrap.servers; may be NULL
- * @roles: process.roles; may be NULL
  */
-int ks_cluster_take_voters(struct ks_plan *plan, const char *voters, const char *roles);
+int ks_cluster_take_voters(struct ks_plan *plan, const char *voters);
 
 /** ks_cluster_read_list() - read only --join; *@addresses gets each "HOST:PORT", and a NULL */
 int ks_cluster_read_list(char ***addresses);

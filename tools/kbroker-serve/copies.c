@@ -170,6 +170,41 @@ int ks_copies_add(const char *path, bool secret, const char **inside)
 	return ks_copies_add_at(path, *inside);
 }
 
+/* Returns the copy with the longest path in /run with which @text begins, or NULL. */
+static const struct copy *named_by(const char *text)
+{
+	const struct copy *found = NULL;
+
+	if (strncmp(text, "/run/", strlen("/run/")))
+		return NULL;
+	for (const struct copy *copy = copies; copy < copies + count; copy++)
+		if (!strncmp(text, copy->inside, strlen(copy->inside)) &&
+		    (!found || strlen(copy->inside) > strlen(found->inside)))
+			found = copy;
+	return found;
+}
+
+char *ks_copies_rename(const char *message)
+{
+	char *result;
+	size_t size;
+	FILE *to = open_memstream(&result, &size);
+
+	if (!to)
+		abort();
+	while (*message) {
+		const struct copy *copy = named_by(message);
+
+		if (copy)
+			fputs(copy->path, to);
+		else
+			fputc(*message, to);
+		message += copy ? strlen(copy->inside) : 1;
+	}
+	fclose(to);
+	return result;
+}
+
 /* The guest may have chosen the file, so nothing but its certificates is passed on. */
 static void put_certificates(FILE *to, char *text)
 {

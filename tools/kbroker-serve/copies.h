@@ -36,6 +36,9 @@ void ks_copies_add_system(bool outbound);
 /** ks_copies_convert() - queue what @convert makes of a text file, which is empty if unreadable */
 void ks_copies_convert(const char *path, const char *inside, void (*convert)(FILE *to, char *text));
 
+/** ks_copies_rename() - allocate the guest's @message with the host's paths for those of copies */
+char *ks_copies_rename(const char *message);
+
 /** ks_copies_refresh() - queue those again that have changed */
 void ks_copies_refresh(void);
 

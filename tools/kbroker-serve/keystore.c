@@ -25,7 +25,7 @@
 	X(x509_crt_get_expiration_time) X(x509_crt_get_key_id) X(x509_crt_import) \
 	X(x509_crt_init) X(x509_privkey_deinit) X(x509_privkey_export2_pkcs8) \
 	X(x509_privkey_get_key_id) X(x509_privkey_import2) X(x509_privkey_import_pkcs8) \
-	X(x509_privkey_init)
+	X(x509_privkey_init) X(x509_crt_get_pk_algorithm)
 #define MEMBER(name)	typeof(gnutls_##name)(*(name));
 #define CALL(name)	{ "gnutls_" #name, offsetof(struct gnutls_calls, name) },
 
@@ -477,15 +477,21 @@ static enum ks_keystore_error convert_pem(struct contents *all)
 	return all->key_count ? put_key(all, all->keys[0]) : wrong_key_password(all);
 }
 
+static bool load_gnutls(void)
+{
+	static bool is_loaded;
+
+	is_loaded = is_loaded || !kb_library_load(&libgnutls, &gnutls);
+	return is_loaded;
+}
+
 static enum ks_keystore_error convert(struct contents *all)
 {
 	enum ks_keystore_format format = ks_keystore_format(all->store->data, all->store->size);
-	static bool is_loaded;
 
 	if (format == KS_KEYSTORE_OTHER)
 		return tell(all, KS_KEYSTORE_UNUSABLE, "it is neither PKCS#12 nor JKS");
-	is_loaded = is_loaded || !kb_library_load(&libgnutls, &gnutls);
-	if (!is_loaded)
+	if (!load_gnutls())
 		return tell(all, KS_KEYSTORE_UNUSABLE, "GnuTLS is missing");
 	if (format == KS_KEYSTORE_ENCRYPTED_PEM)
 		return convert_pem(all);
@@ -509,6 +515,20 @@ enum ks_keystore_error ks_keystore_to_pem(const struct ks_keystore *store, struc
 	if (error)
 		ks_pem_free(pem);
 	return error;
+}
+
+bool ks_pem_has_dsa(const char *text, size_t size)
+{
+	gnutls_datum_t data = { (uint8_t *)text, size };
+	gnutls_x509_crt_t x509;
+	bool is_dsa;
+
+	if (!has_text(text, size, CERTIFICATE) || !load_gnutls() || gnutls.x509_crt_init(&x509))
+		return false;
+	is_dsa = !gnutls.x509_crt_import(x509, &data, GNUTLS_X509_FMT_PEM) &&
+		 gnutls.x509_crt_get_pk_algorithm(x509, NULL) == GNUTLS_PK_DSA;
+	gnutls.x509_crt_deinit(x509);
+	return is_dsa;
 }
 
 void ks_pem_free(struct ks_pem *pem)

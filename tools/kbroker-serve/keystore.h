@@ -66,6 +66,9 @@ enum ks_keystore_format ks_keystore_format(const void *data, size_t size);
 /** ks_keystore_to_pem() - fill @pem, whose text is NULL after an error; this loads GnuTLS */
 enum ks_keystore_error ks_keystore_to_pem(const struct ks_keystore *store, struct ks_pem *pem);
 
+/** ks_pem_has_dsa() - whether the first certificate in @text has a DSA key; this loads GnuTLS */
+bool ks_pem_has_dsa(const char *text, size_t size);
+
 /** ks_pem_free() - wipe and free the text of @pem */
 void ks_pem_free(struct ks_pem *pem);
 

@@ -359,6 +359,14 @@ static void print_errors(char *text)
 	}
 }
 
+static void pass_errors(const char *guests)
+{
+	char *text = ks_copies_rename(guests);
+
+	print_errors(text);
+	free(text);
+}
+
 /* The answer waits for an empty queue, so that questions cannot make the queue grow. */
 static void tell_time(struct launcher *l)
 {
@@ -382,7 +390,7 @@ static void take_frame(struct launcher *l)
 		return;
 	}
 	if (frame.kind == KS_ERRORS)
-		print_errors(frame.body);
+		pass_errors(frame.body);
 	else if (frame.kind == KS_READY && l->phase == STARTING)
 		ready(l, &frame);
 	else if (frame.kind == KS_OPEN && l->phase == STARTING && l->plan.cluster.host)

@@ -253,9 +253,11 @@ static int take_quorum(struct ks_settings *settings)
 	if (plan->nodes > 1)
 		return KB_OK;
 	if (first && (first->origin || (voters && strchr(voters->value, ',')))) {
-		kb_file_where(file, first->line);
-		ret = ks_cluster_take_voters(plan, voters ? voters->value : NULL,
+		kb_file_where(file, (roles ?: first)->line);
+		ret = ks_cluster_check_roles(plan, voters ? voters->value : NULL,
 					     roles ? roles->value : NULL);
+		kb_file_where(file, first->line);
+		ret = ret ?: ks_cluster_take_voters(plan, voters ? voters->value : NULL);
 		kb_file_where(file, 0);
 	}
 	if (ret != KB_OK)

@@ -223,6 +223,32 @@ const char *ks_stores_flaw(const char *listener, const char *path, bool is_trust
 	       kb_asprintf("the certificate in %s has expired, or is not valid yet", path) : NULL;
 }
 
+static void warn_of_dsa(const char *path, const char *text, size_t size)
+{
+	if (text && ks_pem_has_dsa(text, size))
+		kb_warn("%s has a DSA key, so every TLS handshake fails; %s", path,
+			"create an RSA or EC key, for example with 'keytool -keyalg RSA'");
+}
+
+/* One file can have both the certificate and the key, and serve several listeners. */
+static void check_plain_pem(const char *path)
+{
+	static char *checked;
+	struct stat st;
+	size_t size;
+	char *text;
+
+	if ((checked && !strcmp(checked, path)) || stat(path, &st) || !S_ISREG(st.st_mode))
+		return;
+	free(checked);
+	checked = kb_strdup(path);
+	text = kt_file_read(path, STORE_MAX, &size);
+	warn_of_dsa(path, text, size);
+	if (text)
+		explicit_bzero(text, size);
+	free(text);
+}
+
 /* A renewed store that does not open leaves the guest with the copy that it has. */
 static char *decode(void *arg, const char *data, size_t *size)
 {
@@ -236,6 +262,8 @@ static char *decode(void *arg, const char *data, size_t *size)
 			pem.message);
 	else if (*pem.message)
 		kb_warn("%s: %s", store->path, pem.message);
+	if (!store->keystore.is_truststore)
+		warn_of_dsa(store->path, pem.text, pem.size);
 	*size = pem.size;
 	return pem.text;
 }
@@ -246,6 +274,8 @@ int ks_stores_copy(const char *listener, const char **path, bool is_truststore)
 	struct store *store;
 	const char *why;
 
+	if (format == KS_KEYSTORE_OTHER && !is_truststore)
+		check_plain_pem(*path);
 	if (format == KS_KEYSTORE_OTHER || (is_truststore && format == KS_KEYSTORE_ENCRYPTED_PEM))
 		return ks_copies_add(*path, true, path);
 	store = kb_alloc(sizeof(*store));

@@ -8,7 +8,7 @@ from listener_client import array
 from sasl_lib import handshake, produced, try_login
 from serve_clients import METADATA, connect, kcat
 from serve_hosts import Node, new_token
-from serve_lib import Broker, run, write
+from serve_lib import Broker, call, ends, run, write
 from tap import equal, say
 
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -91,7 +91,8 @@ def cluster_ids():
 
 def in_a_cluster():
     node = Node(1, new_token("--cluster-id", OTHER), env={
-        "KBROKER_SERVE_ENV": "1", "CLUSTER_ID": SAMPLE, "KAFKA_ZOOKEEPER_CONNECT": "z:2181"})
+        "KBROKER_SERVE_ENV": "1", "CLUSTER_ID": SAMPLE, "KAFKA_ZOOKEEPER_CONNECT": "z:2181",
+        "KAFKA_MIN_INSYNC_REPLICAS": "2"})
     node.start(peers="kafka1")
     node.ready()
     said = node.launcher.said()
@@ -99,6 +100,7 @@ def in_a_cluster():
         "a cluster has the id of its token, and says so", said)
     say("kbroker-serve token --cluster-id" in said, "it names the option that sets the id", said)
     say("ALONE" not in said, "it does not warn of ZooKeeper", said)
+    say("min.insync" not in said, "nor of min.insync.replicas", said)
 
 
 def zookeeper():
@@ -108,10 +110,22 @@ def zookeeper():
             "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "3"}) as broker:
         say(re.search("(?s)RUNS ALONE.*shares no topics.*KBROKER_SERVE_JOIN", broker.said()),
             "a broker of a ZooKeeper starts, and warns that it runs alone", broker.said())
+        say("failed to start" not in broker.said(), "it reports no failure", broker.said())
         broker.sh("kbroker topic create t")
         kcat("-P", "-t", "t", given="one\n")
         equal("it serves a producer and a group, despite the replication factors",
               kcat("-G", "g", "-o", "beginning", "-c", "1", "-q", "t").strip(), "one")
 
 
-run(mechanisms_and_super_users, cluster_ids, in_a_cluster, zookeeper)
+def advice():
+    ends("a dedicated controller is refused under the name of its roles", call(env={
+        "KBROKER_SERVE_ENV": "1", "KAFKA_PROCESS_ROLES": "controller",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093"}), 1, "KAFKA_PROCESS_ROLES: ")
+    ends("a listener on the daemon's port is told how to move the daemon",
+         call("-d", "twice", "-p", 9094, env={
+             "KBROKER_SERVE_CLUSTER": "kafka1", "KBROKER_SERVE_JOIN": "kafka1",
+             "KBROKER_CLUSTER_TOKEN": new_token()}), 2,
+         "needed twice.*HOST:PORT.*KBROKER_SERVE_CLUSTER and KBROKER_SERVE_JOIN")
+
+
+run(mechanisms_and_super_users, cluster_ids, in_a_cluster, zookeeper, advice)

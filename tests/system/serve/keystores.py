@@ -209,7 +209,23 @@ def refusals():
              f".*{pattern}")
 
 
+def unusable_keys():
+    def start(store):
+        return call("-d", "unusable", "--", "true", env=env(
+            LISTENERS="SSL://127.0.0.1:9093", SSL_KEYSTORE_LOCATION=store,
+            SSL_KEYSTORE_PASSWORD=STORE, SSL_KEY_PASSWORD=KEY))
+
+    ends("an expired store has the user's name for it", start(HOME / "old.jks"), 1,
+         f"the certificate in {HOME}/old.jks expired")
+    tls.openssl("dsaparam", "-genkey", "-noout", "-out", "dsa.key", "2048")
+    tls.certificate("dsa", "server", "middle")
+    both = "".join(Path(tls.path(name)).read_text() for name in ("dsa.key", "dsa.pem"))
+    for store in (by_openssl("dsa.p12", "dsa"), write("dsa.pem", both)):
+        ends(f"the start warns of the DSA key in {Path(store).name}", start(store), 0,
+             f"warning: {store} has a DSA key")
+
+
 if not shutil.which("keytool"):
     skip_all("the stores are made with keytool, which is missing")
 tls.make_certificates()
-run(make_stores, formats, skipped, named_issuers, confluent, bitnami, refusals)
+run(make_stores, formats, skipped, named_issuers, confluent, bitnami, refusals, unusable_keys)

@@ -203,6 +203,17 @@ static int find_refused(const char *message)
 	return found;
 }
 
+/* A node gets its configs before it becomes a member, and a new disk has no older topics. */
+static void pass_output(char *output)
+{
+	for (char **line = split_lines(output); *line; line++) {
+		if (setting("cluster-host") && strstr(*line, "1: this broker is not in a cluster"))
+			continue;
+		if (!setting("format") || !strstr(*line, "are created from now on"))
+			fprintf(stderr, "%s\n", *line);
+	}
+}
+
 /* A variable may be an application's, so it fails the start only if the broker needs its config. */
 static void run_with_configs(int node, char *const argv[], char **own)
 {
@@ -210,7 +221,7 @@ static void run_with_configs(int node, char *const argv[], char **own)
 	char *output;
 	int refused;
 
-	if (!setting("variable")) {
+	if (!setting("variable") && !setting("cluster-host")) {
 		must_run(with_configs(argv, own));
 		return;
 	}
@@ -231,7 +242,7 @@ static void run_with_configs(int node, char *const argv[], char **own)
 			      (int)strcspn(strstr(output, name), "\n"), strstr(output, name));
 		settings_drop("config", TEXT("%s=", name));
 	}
-	fputs(output, stderr);
+	pass_output(output);
 }
 
 static void tell(int node, const char *before, char *list, const char *after)

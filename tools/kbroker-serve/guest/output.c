@@ -30,6 +30,13 @@ static bool pass_errors(void)
 	return n > 0 && ks_send(launcher, KS_ERRORS, data, n);
 }
 
+/* configs.c reports a config that the module refuses, and may start the broker without it. */
+static bool is_of_refused_config(const char *text)
+{
+	return setting("variable") &&
+	       strstr(text, TEXT(": failed to start in " DISK "/node1 (%d): ", -EINVAL));
+}
+
 /* A record is "LEVEL,...;TEXT". The module's text begins with its name and that of the broker. */
 static bool pass_kernel_log(void)
 {
@@ -38,7 +45,7 @@ static bool pass_kernel_log(void)
 	if (read(kernel_log, record, sizeof(record) - 1) < 0)
 		return errno == EPIPE;
 	text = strchr(record, ';') + 1;
-	if (atoi(record) > LOG_WARNING)
+	if (atoi(record) > LOG_WARNING || is_of_refused_config(text))
 		return true;
 	if (!strncmp(text, "kbroker: ", 9) && !strstr(text, "taints kernel"))
 		pass_warning(text + 9);
