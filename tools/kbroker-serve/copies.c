@@ -151,7 +151,9 @@ static bool add(const char *path, const char *inside)
 int ks_copies_add_decoded(const char *path, const char *inside,
 			  char *(*decode)(void *arg, const char *data, size_t *size), void *arg)
 {
-	if (!add_copy((struct copy){ path, inside, .decode = decode, .arg = arg }))
+	struct copy copy = { path, inside, .decode = decode, .arg = arg };
+
+	if (!add_copy(copy))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
 	return KB_OK;
 }

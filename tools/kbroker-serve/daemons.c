@@ -205,17 +205,17 @@ static const char *ask_current(const struct kbd_buf *request, struct kb_answer *
 	return NULL;
 }
 
-static int refuse(struct kb_answer *answer, const char *text)
+static int refuse(struct kb_answer *answer, int err, const char *text)
 {
 	struct kbd_buf buf = { 0 };
 	char why[KBD_WHY_SIZE];
 
 	kbd_begin(&buf, KBD_ANSWER);
-	kbd_put_u32(&buf, KBD_A_ERROR, ETIMEDOUT);
+	kbd_put_u32(&buf, KBD_A_ERROR, err);
 	kbd_put_text(&buf, KBD_A_MESSAGE, text);
 	answer->data = buf.data;
 	kbd_decode(&answer->msg, buf.data, buf.len, why);
-	return ETIMEDOUT;
+	return err;
 }
 
 /* Only requests that may be repeated come here. */
@@ -246,7 +246,8 @@ static int ask_any(const struct kbd_buf *request, struct kb_answer *answer)
 				kb_remark("waiting for %s: %s", daemons[i], reasons[i]);
 		}
 		if (is_late)
-			return refuse(answer, "no controller answers through the nodes of --join");
+			return refuse(answer, ETIMEDOUT,
+				      "no controller answers through the nodes of --join");
 	}
 }
 

@@ -16,26 +16,80 @@
 #define CHAIN_MAX	16
 #define CERTIFICATE	"CERTIFICATE-----"
 
-#define FUNCTIONS(X) \
-	X(pkcs12_bag_decrypt) X(pkcs12_bag_deinit) X(pkcs12_bag_get_count) X(pkcs12_bag_get_data) \
-	X(pkcs12_bag_get_friendly_name) X(pkcs12_bag_get_key_id) X(pkcs12_bag_get_type) \
-	X(pkcs12_bag_init) X(pkcs12_deinit) X(pkcs12_get_bag) X(pkcs12_import) X(pkcs12_init) \
-	X(pkcs12_mac_info) X(pkcs12_verify_mac) X(strerror) X(x509_crt_check_issuer) \
-	X(x509_crt_deinit) X(x509_crt_export2) X(x509_crt_get_activation_time) X(x509_crt_get_dn) \
-	X(x509_crt_get_expiration_time) X(x509_crt_get_key_id) X(x509_crt_import) \
-	X(x509_crt_init) X(x509_privkey_deinit) X(x509_privkey_export2_pkcs8) \
-	X(x509_privkey_get_key_id) X(x509_privkey_import2) X(x509_privkey_import_pkcs8) \
-	X(x509_privkey_init) X(x509_crt_get_pk_algorithm)
-#define MEMBER(name)	typeof(gnutls_##name)(*(name));
-#define CALL(name)	{ "gnutls_" #name, offsetof(struct gnutls_calls, name) },
+#define MEMBER(name)	typeof(gnutls_##name)(*(name))
+#define CALL(name)	{ "gnutls_" #name, offsetof(struct gnutls_calls, name) }
 
 /* In GnuTLS, gnutls_free is a variable that points to a function. */
 static struct gnutls_calls {
-	FUNCTIONS(MEMBER)
-	MEMBER(free)
+	MEMBER(pkcs12_bag_decrypt);
+	MEMBER(pkcs12_bag_deinit);
+	MEMBER(pkcs12_bag_get_count);
+	MEMBER(pkcs12_bag_get_data);
+	MEMBER(pkcs12_bag_get_friendly_name);
+	MEMBER(pkcs12_bag_get_key_id);
+	MEMBER(pkcs12_bag_get_type);
+	MEMBER(pkcs12_bag_init);
+	MEMBER(pkcs12_deinit);
+	MEMBER(pkcs12_get_bag);
+	MEMBER(pkcs12_import);
+	MEMBER(pkcs12_init);
+	MEMBER(pkcs12_mac_info);
+	MEMBER(pkcs12_verify_mac);
+	MEMBER(strerror);
+	MEMBER(x509_crt_check_issuer);
+	MEMBER(x509_crt_deinit);
+	MEMBER(x509_crt_export2);
+	MEMBER(x509_crt_get_activation_time);
+	MEMBER(x509_crt_get_dn);
+	MEMBER(x509_crt_get_expiration_time);
+	MEMBER(x509_crt_get_key_id);
+	MEMBER(x509_crt_import);
+	MEMBER(x509_crt_init);
+	MEMBER(x509_privkey_deinit);
+	MEMBER(x509_privkey_export2_pkcs8);
+	MEMBER(x509_privkey_get_key_id);
+	MEMBER(x509_privkey_import2);
+	MEMBER(x509_privkey_import_pkcs8);
+	MEMBER(x509_privkey_init);
+	MEMBER(x509_crt_get_pk_algorithm);
+	MEMBER(free);
 } gnutls;
 
-static const struct kb_library_call calls[] = { FUNCTIONS(CALL) CALL(free) { 0 } };
+static const struct kb_library_call calls[] = {
+	CALL(pkcs12_bag_decrypt),
+	CALL(pkcs12_bag_deinit),
+	CALL(pkcs12_bag_get_count),
+	CALL(pkcs12_bag_get_data),
+	CALL(pkcs12_bag_get_friendly_name),
+	CALL(pkcs12_bag_get_key_id),
+	CALL(pkcs12_bag_get_type),
+	CALL(pkcs12_bag_init),
+	CALL(pkcs12_deinit),
+	CALL(pkcs12_get_bag),
+	CALL(pkcs12_import),
+	CALL(pkcs12_init),
+	CALL(pkcs12_mac_info),
+	CALL(pkcs12_verify_mac),
+	CALL(strerror),
+	CALL(x509_crt_check_issuer),
+	CALL(x509_crt_deinit),
+	CALL(x509_crt_export2),
+	CALL(x509_crt_get_activation_time),
+	CALL(x509_crt_get_dn),
+	CALL(x509_crt_get_expiration_time),
+	CALL(x509_crt_get_key_id),
+	CALL(x509_crt_import),
+	CALL(x509_crt_init),
+	CALL(x509_privkey_deinit),
+	CALL(x509_privkey_export2_pkcs8),
+	CALL(x509_privkey_get_key_id),
+	CALL(x509_privkey_import2),
+	CALL(x509_privkey_import_pkcs8),
+	CALL(x509_privkey_init),
+	CALL(x509_crt_get_pk_algorithm),
+	CALL(free),
+	{ 0 }
+};
 
 static const struct kb_library libgnutls = {
 	.files = { "libgnutls.so.30" },
@@ -182,7 +236,7 @@ static int import_jks(gnutls_x509_privkey_t key, const gnutls_datum_t *data, con
 static void add_key(struct contents *all, const gnutls_datum_t *data,
 		    int (*import)(gnutls_x509_privkey_t, const gnutls_datum_t *, const char *))
 {
-	const char *passwords[] = { all->store->key_password ?: "", all->store->password };
+	const char *const passwords[] = { all->store->key_password ?: "", all->store->password };
 	gnutls_x509_privkey_t key;
 
 	all->has_key = true;

@@ -8,13 +8,13 @@
 
 #include "common/file.h"
 #include "common/text.h"
+#include "common/web_token.h"
 #include "control.h"
 #include "directory.h"
 #include "host/host_side.h"
 #include "kbroker.h"
 #include "listeners.h"
 #include "page.h"
-#include "web/web.h"
 
 #define SETTING		"web-variable"
 #define METRICS		"KBROKER_SERVE_METRICS"

@@ -132,8 +132,8 @@ static int take_peer_ports(struct ks_plan *plan, struct ks_forwards *forwards)
 				cluster->broker_port,
 				"--replication-port or KBROKER_SERVE_REPLICATION_PORT");
 	if (has_port(forwards, forwards->count, cluster->daemon_port))
-		return kb_usage("port %d is needed twice: give the daemons another one, %s",
-				cluster->daemon_port, "as HOST:PORT in --cluster and --join, or in "
+		return kb_usage("port %d is needed twice: give the daemons another one, %s, or in %s",
+				cluster->daemon_port, "as HOST:PORT in --cluster and --join",
 				"KBROKER_SERVE_CLUSTER and KBROKER_SERVE_JOIN");
 	/* With TLS, brokers reach each other through their daemons. */
 	return take_port(forwards, &at, 1, cluster->daemon_port, &port, "--cluster") ?:

@@ -18,7 +18,7 @@
 #include "kbroker.h"
 #include "probe_server.h"
 
-#if __has_include(<microhttpd.h>)
+#if __has_include("microhttpd.h")
 #include <microhttpd.h>
 
 #define CONNECTIONS_MAX		128
@@ -47,7 +47,7 @@ struct client {
 	bool has_waited;
 };
 
-#define POINTER(name)	__typeof__(name) *name
+#define POINTER(name)	__typeof__(name)(*(name))
 #define CALL(name)	{ #name, offsetof(struct library, name) }
 
 static struct library {

@@ -44,7 +44,7 @@ static struct node *nodes;
 static size_t node_count;
 static uint64_t level;
 
-#define for_each_node(node)	for (struct node *node = nodes; node < nodes + node_count; node++)
+#define for_each_node(at)	for (struct node *(at) = nodes; (at) < nodes + node_count; (at)++)
 
 static struct kb_goal goal_of(const struct node *node)
 {

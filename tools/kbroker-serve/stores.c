@@ -80,7 +80,7 @@ static struct password *find(const char *name)
  */
 static struct password *find_for(const char *listener, const char *what, bool prefers_file)
 {
-	const char *prefixes[] = { kb_asprintf("listener.name.%s.", listener), "" };
+	const char *const prefixes[] = { kb_asprintf("listener.name.%s.", listener), "" };
 	struct password *text, *file;
 
 	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {

@@ -164,7 +164,7 @@ static const char *place_new_disk(const char *volume)
 {
 	struct stat st;
 
-	if (!stat(volume, &st) && st.st_mode & S_IWOTH && !has_data(volume))
+	if (!stat(volume, &st) && st.st_mode & 0002 && !has_data(volume))
 		return kb_asprintf("%s/" PRIVATE, volume);
 	return ks_volume_data(volume);
 }
@@ -223,9 +223,10 @@ static int cannot_write(const char *dir, const char *denied, int err)
 	if (err != EROFS && st.st_uid == geteuid())
 		hint = "run 'chmod -R u+rwX' on it";
 	else if (err != EROFS)
-		hint = kb_asprintf("run the container as its owner, user %u; or let root run "
-				   "'chown -R %u' on it; or give a pod an fsGroup, with "
-				   "fsGroupChangePolicy: Always", st.st_uid, geteuid());
+		hint = kb_asprintf("run the container as its owner, user %u; %s; %s",
+				   st.st_uid,
+				   kb_asprintf("or let root run 'chown -R %u' on it", geteuid()),
+				   "or give a pod an fsGroup, with fsGroupChangePolicy: Always");
 	return kb_fail(err, hint, "user %u cannot write to the volume %s: %s", geteuid(), dir,
 		       strerror(err));
 }

@@ -3,6 +3,8 @@
 #ifndef _KBROKERD_FILES_H
 #define _KBROKERD_FILES_H
 
+#include "common/left.h"
+
 /* This file reserves disk space, so that the daemon can start on a full disk. */
 #define KBD_RESERVE	"reserve"
 /* The node's generation (generations.h) */
@@ -13,8 +15,6 @@
 #define KBD_DIVERGED	"diverged"
 /* Marker file: another daemon has answered as this node, so this copy stays out of the cluster. */
 #define KBD_DUPLICATE	"duplicate"
-/* Marker file: the controller has confirmed that this node's broker and daemon were removed. */
-#define KBD_LEFT	"left"
 /* Marker file: TLS between nodes is required, so a missing tls.conf does not switch it off. */
 #define KBD_TLS_REQUIRED "tls.required"
 

@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/left.h"
 #include "guest.h"
-#include "kbrokerd/files.h"
 
 #define LOGS		DISK "/node1"
 #define DAEMON		DISK "/daemon1"
@@ -571,8 +571,8 @@ void hosts_with_controller(void (*step)(void))
 		}
 	}
 	if (!must_return())
-		warnx("warning: this node has no controller yet, which needs a majority "
-		      "of the nodes");
+		warnx("warning: this node has no controller yet, %s",
+		      "which needs a majority of the nodes");
 	if (must_fork())
 		return;
 	for (; !is_active(); sleep(1))

@@ -21,8 +21,8 @@ void readiness_print(bool detailed)
 
 	/* Its broker is a standalone one for a moment, which would be ready. */
 	if (hosts_is_returning()) {
-		puts("[{\"ready\": false, \"readiness\": \"starting\", "
-		     "\"message\": \"it is joining its cluster again\"}]");
+		printf("[{\"ready\": false, \"readiness\": \"starting\", \"message\": \"%s\"}]\n",
+		       "it is joining its cluster again");
 		return;
 	}
 	for (int node = 1; node <= nodes; node++) {

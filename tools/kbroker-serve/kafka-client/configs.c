@@ -29,14 +29,15 @@ json_t *kc_configs(rd_kafka_t *client, int broker, const char *topic)
 	rd_kafka_ConfigResource_t *resource =
 		kc_allocated(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic));
 	struct kc_answer answer = kc_ask(client, broker, describe, resource);
+	const rd_kafka_ConfigResource_t *described;
 	const rd_kafka_ConfigEntry_t **entries;
 	json_t *configs = json_object();
 	size_t count, i;
 
 	if (answer.err)
 		kc_fail("cannot read the configs of %s: %s", topic, answer.text);
-	entries = rd_kafka_ConfigResource_configs(
-		*rd_kafka_DescribeConfigs_result_resources(answer.event, &count), &count);
+	described = *rd_kafka_DescribeConfigs_result_resources(answer.event, &count);
+	entries = rd_kafka_ConfigResource_configs(described, &count);
 	for (i = 0; i < count; i++)
 		if (rd_kafka_ConfigEntry_source(entries[i]) ==
 		    RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG)

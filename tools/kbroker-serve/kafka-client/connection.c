@@ -27,11 +27,13 @@ void kc_note_error(rd_kafka_t *client, int err, const char *reason, void *unused
 		kc_fail("%s", last_error);
 	}
 	/* "Local: " marks a connection that broke during the login. */
-	if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && !strstr(reason, "Local: "))
-		kc_fail("the login failed: %s%s", last_error,
-			strstr(reason, "SCRAM") && rd_kafka_version() < SCRAM_VERSION ?
-			"\n  check the user name and password; if the broker is Apache Kafka 4, "
-			"it refuses this client's SCRAM even if they are right" : "");
+	if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && !strstr(reason, "Local: ")) {
+		if (strstr(reason, "SCRAM") && rd_kafka_version() < SCRAM_VERSION)
+			kc_fail("the login failed: %s\n  check the user name and password; %s, %s",
+				last_error, "if the broker is Apache Kafka 4",
+				"it refuses this client's SCRAM even if they are right");
+		kc_fail("the login failed: %s", last_error);
+	}
 	if (strstr(reason, "certificate verify failed"))
 		kc_fail("the broker's certificate is not trusted, or is for another host: %s",
 			last_error);

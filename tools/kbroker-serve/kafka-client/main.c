@@ -155,7 +155,8 @@ int main(int argc, char **argv)
 	if (argc <= 2 || !command->object)
 		kc_fail("this program is only for the image's scripts, such as kafka-topics");
 	kc.servers = argv[1];
-	kc.options = kc.topics = argv + 3 + !!command->verb;
+	kc.options = argv + 3 + !!command->verb;
+	kc.topics = kc.options;
 	while (*kc.topics && strcmp(*kc.topics, "--"))
 		kc.topics++;
 	if (*kc.topics)

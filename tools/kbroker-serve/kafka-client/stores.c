@@ -37,7 +37,8 @@ static void set_inline(rd_kafka_conf_t *conf, const char *name, const char *text
 
 	if (!text)
 		return;
-	pem = to = kc_allocated(calloc(2, strlen(text) + 1));
+	pem = kc_allocated(calloc(2, strlen(text) + 1));
+	to = pem;
 	while (*text) {
 		const char *end = strncmp(text, "-----", 5) ? NULL : strstr(text + 5, "-----");
 

@@ -68,11 +68,12 @@ static json_t *partitions(topic_metadata *topic)
 
 	for (i = 0; i < topic->partition_cnt; i++) {
 		const struct rd_kafka_metadata_partition *part = &topic->partitions[i];
+		json_t *row = json_pack("{s:s, s:i, s:i, s:o, s:o}", "topic", topic->topic,
+					"partition", part->id, "leader", part->leader,
+					"replicas", ids(part->replicas, part->replica_cnt),
+					"isr", ids(part->isrs, part->isr_cnt));
 
-		json_array_append_new(list, json_pack("{ss si si so so}", "topic", topic->topic,
-			"partition", part->id, "leader", part->leader,
-			"replicas", ids(part->replicas, part->replica_cnt),
-			"isr", ids(part->isrs, part->isr_cnt)));
+		json_array_append_new(list, row);
 	}
 	return list;
 }
@@ -86,14 +87,16 @@ int kc_topic_describe(void)
 
 	for (name = kc.topics; *name; name++) {
 		topic_metadata *topic = find_topic(metadata, *name);
+		json_t *row;
 
 		if (!topic || !topic->partition_cnt)
 			kc_fail("Topic '%s' does not exist as expected", *name);
-		json_array_append_new(list, json_pack("{ss si si so so}", "topic", *name,
-			"partitions", topic->partition_cnt,
-			"replication_factor", topic->partitions->replica_cnt,
-			"configs", kc_configs(client, -1, *name),
-			"partitions_list", partitions(topic)));
+		row = json_pack("{s:s, s:i, s:i, s:o, s:o}", "topic", *name,
+				"partitions", topic->partition_cnt,
+				"replication_factor", topic->partitions->replica_cnt,
+				"configs", kc_configs(client, -1, *name),
+				"partitions_list", partitions(topic));
+		json_array_append_new(list, row);
 	}
 	kc_print_json(list);
 	return 0;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "broker/ready.h"
+#include "common/left.h"
 #include "host/serve_socket.h"
-#include "kbrokerd/files.h"
 #include "kernel/objects.h"
 #include "node/daemon.h"
 

@@ -24,6 +24,9 @@
 #include "web/web.h"
 #include "web_files.h"
 
+#define LOG_IN_SERVED \
+	"log in with the token; 'kbroker-serve status' prints it, unless the start was given one\n"
+
 /* At once, and of one address; behind a proxy all have the same one */
 #define CONNECTIONS_MAX		256
 #define CONNECTIONS_HOST_MAX	64
@@ -473,9 +476,7 @@ static enum MHD_Result answer(const struct request *req, const char *url, const 
 					  kb_web_files[i].len);
 	if (!kb_web_has_token(req->server->access, &req->client))
 		return refuse(req, MHD_HTTP_UNAUTHORIZED, kb.via ?
-			      "log in with the token; 'kbroker-serve status' prints it, "
-			      "unless the start was given one\n" :
-			      "log in with the token\n");
+			      LOG_IN_SERVED : "log in with the token\n");
 	for (i = 0; i < ARRAY_SIZE(documents); i++)
 		if (!strcmp(url, documents[i].url))
 			return documents[i].send(req);

@@ -16,19 +16,13 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "common/web_token.h"
 #include "watch/watch.h"
 
 struct kb_web_library;
 
 /* Kafka's Prometheus exporters listen on 9308, so existing scrapers find this port. */
 #define KB_WEB_PORT	9308
-
-/* Minimum and maximum length of a token */
-#define KB_WEB_TOKEN_MIN	16
-#define KB_WEB_TOKEN_MAX	128
-/* A token may contain only characters that are valid in cookies and headers. */
-#define KB_WEB_TOKEN_CHARACTERS \
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/="
 
 /** enum kb_web_scrapers - the clients that may read /metrics without the token */
 enum kb_web_scrapers {
