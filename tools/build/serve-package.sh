@@ -63,14 +63,16 @@ end_package()
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
 image_libraries() { libraries_of "${image_programs[@]}"; }
 
-# launcher_libraries: also the one that it loads on demand for --probe-port
+# launcher_libraries: also those that it loads on demand, for --probe-port and for a role in S3
 launcher_libraries()
 {
-	local http
+	local http curl
 
 	http=$(find_library libmicrohttpd.so.12) || kb_die "the library libmicrohttpd is missing"
-	echo "$http"
-	libraries_of "$launcher" "$http" "${emulator[@]}"
+	curl=$(find_library libcurl-gnutls.so.4 || find_library libcurl.so.4) ||
+		kb_die "the library libcurl is missing"
+	printf '%s\n' "$http" "$curl"
+	libraries_of "$launcher" "$http" "$curl" "${emulator[@]}"
 }
 
 # plain_tar ARGUMENT...: tar without the builder's user, times and order
