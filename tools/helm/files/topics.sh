@@ -1,23 +1,37 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Creates the topics of the values, adds missing partitions, and sets their configs.
+# Creates the topics of the values, adds missing partitions, and sets their configs. Each call of a
+# tool logs in again and takes seconds, so a topic that needs no change gets no call of its own.
 field() { jq -r "$1 // empty" <<<"$topic"; }
+names=$(jq -r 'map(.name) | join("|")' <<<"$TOPICS")
+describe() { admin kafka-topics --describe --if-exists --topic "${names//./\\.}" >/tmp/topics; }
 
-# described NAME: prints a number from the first line of the topic's description
+# described NAME: prints that field of the topic's first line in the description
 described()
 {
-	admin kafka-topics --describe --topic "${name//./\\.}" | sed -nE "s/.*$1: *([0-9]+).*/\1/p"
+	awk -F '\t' -v topic="Topic: $name" -v key="$1: " '$1 == topic {
+		for (i = 2; i <= NF; i++) if (index($i, key) == 1) print substr($i, length(key) + 1)
+	}' /tmp/topics
 }
 
-while read -r topic; do
-	name=$(field .name) partitions=$(field .partitions) replicas=$(field .replicationFactor)
-	mapfile -t configs < <(field '(.config // {} | to_entries[] | "\(.key)=\(.value)")')
+create()
+{
+	[ -z "$(described PartitionCount)" ] || return 0
 	admin kafka-topics --create --if-not-exists --topic "$name" "${configs[@]/#/--config=}" \
 		${partitions:+--partitions "$partitions"} \
 		${replicas:+--replication-factor "$replicas"}
+	created=1
+}
+
+update()
+{
+	local present config list
 
 	present=$(described PartitionCount)
-	if ((${partitions:-0} > present)); then
+	if [ -z "$present" ]; then
+		echo "the brokers do not list the topic $name" >&2
+		exit 1
+	elif ((${partitions:-0} > present)); then
 		admin kafka-topics --alter --topic "$name" --partitions "$partitions"
 	elif ((${partitions:-$present} < present)); then
 		echo "topic $name has $present partitions, and their number can only grow" >&2
@@ -29,9 +43,29 @@ while read -r topic; do
 			"kbroker-serve cluster rebalance --replication-factor $replicas" >&2
 		exit 1
 	fi
-	if ((${#configs[@]})); then
+	# A value can have commas too, so only a comma before a name ends a config.
+	present=$(described Configs | sed -E 's/,([a-z][a-z0-9.]*=)/\n\1/g')
+	for config in "${configs[@]}"; do
+		! grep -qxF -- "$config" <<<"$present" || continue
 		list=$(field '(.config | to_entries | map("\(.key)=[\(.value)]") | join(","))')
 		admin kafka-configs --alter --entity-type topics --entity-name "$name" \
 			--add-config "$list"
-	fi
-done < <(jq -c '.[]' <<<"$TOPICS")
+		break
+	done
+}
+
+# each_topic FUNCTION
+each_topic()
+{
+	while read -r topic; do
+		name=$(field .name) partitions=$(field .partitions)
+		replicas=$(field .replicationFactor)
+		mapfile -t configs < <(field '(.config // {} | to_entries[] | "\(.key)=\(.value)")')
+		"$1"
+	done < <(jq -c '.[]' <<<"$TOPICS")
+}
+
+describe
+each_topic create
+[ -z "${created:-}" ] || describe
+each_topic update
