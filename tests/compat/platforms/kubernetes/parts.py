@@ -9,7 +9,7 @@ from pathlib import Path
 CACHE = os.environ["KBROKER_CACHE"]
 os.environ["KBROKER_RCLONE"] = f"{CACHE}/rclone/bin/rclone"
 sys.dont_write_bytecode = True
-sys.path += str(Path(__file__).resolve().parents[3] / "lib/python"), f"{CACHE}/confluent-kafka"
+sys.path[1:1] = str(Path(__file__).resolve().parents[3] / "lib/python"), f"{CACHE}/confluent-kafka"
 import changes  # noqa: E402
 import secured  # noqa: E402
 from kube_lib import Logs, Release  # noqa: E402
