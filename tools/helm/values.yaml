@@ -13,7 +13,8 @@ image:
 brokers: 3
 
 storage:
-  # The size of each new claim. The broker's disk follows the size of its volume.
+  # The size of each new claim. The broker's disk follows the size of its volume, or this size if
+  # the volume is only a folder or a network file system.
   size: 20Gi
   # Empty means the cluster's default class.
   storageClass: ""
@@ -27,6 +28,7 @@ resources:
     memory: 1Gi
 
 # Broker configs by their names in server.properties, such as "log.retention.hours: 72".
+# An authorizer and a long retention stay in effect after you have removed them here.
 config: {}
 
 # Topics that each install and upgrade creates or updates. The chart never deletes a topic.
@@ -75,6 +77,7 @@ external:
   # The port of each load balancer.
   port: 9092
   annotations: {}
+  # These do not restrict the node ports that Kubernetes opens for a load balancer.
   loadBalancerSourceRanges: []
   # Without SASL or client certificates, the chart opens these ports only if this is true.
   allowAnonymous: false
@@ -83,6 +86,8 @@ external:
 zones:
   enabled: false
   topologyKey: topology.kubernetes.io/zone
+  # ScheduleAnyway suits a cluster whose claims are bound to zones already.
+  whenUnsatisfiable: DoNotSchedule
   # The zone of each node by its name, for a Kubernetes that does not copy the zone to its pods.
   nodes: {}
 

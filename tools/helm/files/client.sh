@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Writes the settings of a Kafka client, and waits for the brokers. A job's own script follows.
+# Writes the settings of a Kafka client. A job's own script follows.
 set -euo pipefail
 tls=/run/secrets/tls
 settings=/tmp/client.properties
@@ -18,4 +18,4 @@ settings=/tmp/client.properties
 	fi
 } >$settings
 admin() { "$1" --bootstrap-server "$BOOTSTRAP" --command-config $settings "${@:2}" </dev/null; }
-cub kafka-ready -b "$BOOTSTRAP" -c $settings "$BROKERS" 600
+await() { cub kafka-ready -b "$BOOTSTRAP" -c $settings "$1" 600; }

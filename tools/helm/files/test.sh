@@ -5,6 +5,7 @@
 topic=kbroker-helm-test-$EPOCHSECONDS-$RANDOM
 count=$((100 * BROKERS))
 
+await "$BROKERS"
 admin kafka-topics --create --topic "$topic" --partitions "$BROKERS"
 trap 'admin kafka-topics --delete --topic "$topic"' EXIT
 seq "$count" | sed 's/.*/&:&/' |

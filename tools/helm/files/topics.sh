@@ -34,14 +34,13 @@ update()
 	elif ((${partitions:-0} > present)); then
 		admin kafka-topics --alter --topic "$name" --partitions "$partitions"
 	elif ((${partitions:-$present} < present)); then
-		echo "topic $name has $present partitions, and their number can only grow" >&2
-		exit 1
+		echo "warning: topic $name keeps its $present partitions" >&2
 	fi
 	present=$(described ReplicationFactor)
 	if ((${replicas:-$present} > present)); then
 		echo "topic $name has $present replicas; to add more, run in a broker's pod:" \
-			"kbroker-serve cluster rebalance --replication-factor $replicas" >&2
-		exit 1
+			"kbroker-serve topic alter $name --replication-factor $replicas" >&2
+		status=1
 	fi
 	# A value can have commas too, so only a comma before a name ends a config.
 	present=$(described Configs | sed -E 's/,([a-z][a-z0-9.]*=)/\n\1/g')
@@ -65,7 +64,12 @@ each_topic()
 	done < <(jq -c '.[]' <<<"$TOPICS")
 }
 
+# A new topic gets only as many replicas as there are brokers.
+await "$(jq --argjson all "$BROKERS" '[.[].replicationFactor // ([3, $all] | min)] | max' \
+	<<<"$TOPICS")"
+status=0
 describe
 each_topic create
 [ -z "${created:-}" ] || describe
 each_topic update
+exit $status

@@ -52,6 +52,10 @@ labels:
 {{ .Values.existingSecret | default (include "kbroker.name" .) }}
 {{- end -}}
 
+{{- define "kbroker.token" -}}
+{{ .Values.existingSecret | default (print (include "kbroker.name" .) "-token") }}
+{{- end -}}
+
 {{- define "kbroker.protocol" -}}
 {{ if .Values.sasl.enabled }}SASL_{{ end }}{{ .Values.tls.secretName | empty |
   ternary "PLAINTEXT" "SSL" }}

@@ -35,6 +35,9 @@
 {{- fail (print "external.enabled would let in everybody who reaches the ports; set "
   "sasl.enabled=true, tls.clientAuth=required or external.allowAnonymous=true") }}
 {{- end }}
+{{- if and .enabled .loadBalancerSourceRanges (ne .type "LoadBalancer") }}
+{{- fail "external.loadBalancerSourceRanges restricts only external.type=LoadBalancer" }}
+{{- end }}
 {{- if and .enabled (eq .type "LoadBalancer") (not (contains "{index}" .host)) }}
 {{- fail "each load balancer needs a name: set external.host like kafka-{index}.example.org" }}
 {{- end }}

@@ -32,5 +32,5 @@ spec:
                                   optional: true}
             - name: KBROKER_CLUSTER_TOKEN
               valueFrom:
-                secretKeyRef: {name: {{ include "kbroker.secret" . | quote }}, key: cluster-token,
+                secretKeyRef: {name: {{ include "kbroker.token" . | quote }}, key: cluster-token,
                                optional: true}

@@ -63,7 +63,7 @@ spec:
       topologySpreadConstraints:
         - topologyKey: {{ .Values.zones.topologyKey }}
           maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: {{ .Values.zones.whenUnsatisfiable }}
           labelSelector:
             matchLabels:
               {{- include "kbroker.brokers" . | nindent 14 }}
@@ -105,6 +105,7 @@ spec:
                 configMapKeyRef: {name: {{ $name }}, key: members}
             - {name: KBROKER_CLUSTER_TOKEN_FILE, value: /run/secrets/tokens/cluster-token}
             - {name: KBROKER_SERVE_WEB_TOKEN_FILE, value: /run/secrets/tokens/web-token}
+            - {name: KBROKER_SERVE_VOLUME_SIZE, value: {{ quote .Values.storage.size }}}
             - {name: KBROKER_SERVE_PROBE_PORT, value: "9309"}
             - {name: KBROKER_SERVE_METRICS, value: {{ .Values.metrics.enabled |
                 ternary "open" "token" }}}
@@ -146,7 +147,7 @@ spec:
               "AWS_WEB_IDENTITY_TOKEN_FILE" (and $tier.roleArn "/run/secrets/tier/token")
               "KBROKER_SERVE_S3_CONFIG" (and $tier.configSecretName "/run/secrets/tier/s3.conf")
               "KBROKER_SERVE_KEY_FILE" (and $tier.keySecretName "/run/secrets/tier/key") }}
-            {{- /* Unlike --config, a variable stops counting when it is removed. */}}
+            {{- /* Unlike those of --config, most variables stop counting when they are removed. */}}
             {{- range $key, $value := $config }}
             {{- $key = $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
             {{- $_ := set $variables (print "KAFKA_CFG_" $key) (include "kbroker.text" $value) }}
@@ -182,12 +183,15 @@ spec:
         - name: settings
           configMap: {name: {{ $name }}}
         - name: tokens
-          secret:
-            secretName: {{ quote $secret }}
+          projected:
             defaultMode: 0440
-            items:
-              - {key: cluster-token, path: cluster-token}
-              - {key: web-token, path: web-token}
+            sources:
+              - secret:
+                  name: {{ include "kbroker.token" . | quote }}
+                  items: [{key: cluster-token, path: cluster-token}]
+              - secret:
+                  name: {{ quote $secret }}
+                  items: [{key: web-token, path: web-token}]
         {{- with .Values.tls.secretName }}
         - name: tls
           secret: {secretName: {{ quote . }}, defaultMode: 0440}

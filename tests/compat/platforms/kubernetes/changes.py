@@ -113,6 +113,17 @@ def scale(release, ledger):
     say(before.items() <= release.uids().items(), "scaling has restarted no other pod")
 
 
+def roll_back(release, ledger):
+    known, values = members(release), dict(release.values)
+    with ledger.step("a rollback"):
+        release.apply("upgrade", brokers=len(known[0]) + 1)
+        release.settle()
+        release.helm("rollback", "--wait")
+        release.values = values
+        release.settle()
+    equal("a rollback removes the broker that an upgrade has added", members(release), known)
+
+
 def refill(release, ledger):
     old, pod = claim(release, 1)["metadata"]["uid"], release.uids()[1]
     written = min(map(len, ledger.acks))

@@ -107,8 +107,9 @@ class Release:
             done.said)
 
     def secret(self, name=NAME):
+        names = (name, f"{name}-token") if name == NAME else (name,)
         found = {key: base64.b64decode(value).decode()
-                 for key, value in self.get("secret", name)["data"].items()}
+                 for each in names for key, value in self.get("secret", each)["data"].items()}
         secrets.update(found.values())
         return found
 

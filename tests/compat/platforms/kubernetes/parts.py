@@ -19,8 +19,8 @@ from tap import aborted, diag, done_testing  # noqa: E402
 # These share a release and a producer.
 UNDER_LOAD = {
     "update": changes.update, "restart": changes.restart, "scrape": scrape,
-    "scale": changes.scale, "refill": changes.refill, "expand": changes.expand,
-    "delete": changes.delete_all, "evict": changes.evict}
+    "scale": changes.scale, "rollback": changes.roll_back, "refill": changes.refill,
+    "expand": changes.expand, "delete": changes.delete_all, "evict": changes.evict}
 # Each of these has a release of its own.
 ALONE = {"secured": secured.page, "existing": secured.existing}
 
