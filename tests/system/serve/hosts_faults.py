@@ -81,6 +81,16 @@ def killed_beginning():
         "killed first starts keep their membership", *(node.launcher.said() for node in nodes))
     equal("and the topic has three replicas", len(nodes[2].partition()["replicas"]), 3)
 
+    # This is the disk of a node that was killed just before its daemon noted the membership.
+    nodes[2].launcher.end(signal.SIGTERM)
+    start_all(nodes[2:], "--no-broker")
+    nodes[2].exec("bash", "-c", "cd /var/lib/kbroker; rm formed daemon1/joined; "
+                  ": >daemon1/joining; sync")
+    nodes[2].launcher.crash()
+    start_all(nodes[2:])
+    say("joined the cluster" in nodes[2].launcher.said(), "an unfinished join is repeated",
+        nodes[2].launcher.said())
+
 
 def full_disk():
     token = new_token()

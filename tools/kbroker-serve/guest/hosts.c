@@ -69,8 +69,12 @@ static bool is_member(void)
 {
 	if (exists(DAEMON "/adopting"))
 		return false;
-	return exists(FORMED) || exists(DAEMON "/joined") ||
-	       *stored(LOGS "/meta.properties", "cluster.id");
+	if (exists(FORMED) || exists(DAEMON "/joined"))
+		return true;
+	/* A broker can store the cluster's id a moment before its daemon counts as a member. */
+	if (exists(MADE_EMPTY) && exists(DAEMON "/joining"))
+		return false;
+	return *stored(LOGS "/meta.properties", "cluster.id");
 }
 
 bool hosts_is_returning(void)
