@@ -61,6 +61,9 @@ sasl:
   #    secretName: billing-kafka
   #    key: password
 
+# An upgrade turns off SASL, TLS or required client certificates only if this is true.
+allowWeakerSecurity: false
+
 # A bash script that runs inside each broker at its start, for example to add ACLs.
 setup: ""
 

@@ -56,6 +56,12 @@ labels:
 {{ .Values.existingSecret | default (print (include "kbroker.name" .) "-token") }}
 {{- end -}}
 
+{{/* These are the values that keep strangers out. */}}
+{{- define "kbroker.protections" -}}
+{{ list (and .Values.sasl.enabled "sasl.enabled") (and .Values.tls.secretName "tls.secretName")
+  (and (eq .Values.tls.clientAuth "required") "tls.clientAuth") | compact | join " " }}
+{{- end -}}
+
 {{- define "kbroker.protocol" -}}
 {{ if .Values.sasl.enabled }}SASL_{{ end }}{{ .Values.tls.secretName | empty |
   ternary "PLAINTEXT" "SSL" }}

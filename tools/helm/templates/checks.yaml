@@ -5,6 +5,11 @@
 {{- fail "set image.repository to the place where you have pushed the image of kbroker-serve" }}
 {{- end }}
 
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" (include "kbroker.name" .)) }}
+{{- fail (print "the names of Services must begin with a letter and have no dots; choose "
+  "another release name, or set fullnameOverride") }}
+{{- end }}
+
 {{- range .Values.topics }}
 {{- if gt (int .replicationFactor) $brokers }}
 {{- fail (printf "topic %s has %d replicas, so it needs more than %d brokers"
@@ -62,4 +67,20 @@
 {{- if and $storage (ne $storage (toJson .Values.storage)) }}
 {{- fail (printf (print "the storage of a StatefulSet cannot change from %s; expand the claims, "
   "run 'kubectl delete statefulset %s --cascade=orphan', and upgrade again") $storage $name) }}
+{{- end }}
+
+{{- /* No disk would start with another token. */}}
+{{- $token := include "kbroker.token" . }}
+{{- if and $running (not .Values.existingSecret)
+  (not (lookup "v1" "Secret" .Release.Namespace $token)) }}
+{{- fail (printf (print "the Secret %s with the running cluster's token is missing; restore it "
+  "with 'kubectl create -f', or name the one that you use in existingSecret") $token) }}
+{{- end }}
+
+{{- /* An upgrade with only some of the values resets the others. */}}
+{{- $lost := dig "metadata" "annotations" "kbroker/protections" "" $running | splitList " " }}
+{{- range include "kbroker.protections" . | splitList " " }}{{ $lost = without $lost . }}{{ end }}
+{{- if and (compact $lost) (not .Values.allowWeakerSecurity) }}
+{{- fail (printf (print "this upgrade would turn off %s; repeat all the values of the release, "
+  "or set allowWeakerSecurity=true") (compact $lost | join " and ")) }}
 {{- end }}

@@ -8,7 +8,14 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  backoffLimit: 0
+  # A refusal fails the upgrade immediately, but a pod that was evicted or killed is replaced.
+  backoffLimit: 3
+  podFailurePolicy:
+    rules:
+      - action: Ignore
+        onPodConditions: [{type: DisruptionTarget, status: "True"}]
+      - action: FailJob
+        onExitCodes: {operator: In, values: [1, 2]}
   template:
     metadata:
       labels:

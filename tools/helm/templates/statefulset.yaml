@@ -13,6 +13,7 @@ metadata:
   {{- include "kbroker.metadata" (list . "") | nindent 2 }}
   annotations:
     kbroker/storage: {{ toJson .Values.storage | quote }}
+    kbroker/protections: {{ include "kbroker.protections" . | quote }}
 spec:
   replicas: {{ int .Values.brokers }}
   serviceName: {{ $name }}-pods

@@ -124,6 +124,18 @@ def check_upgrade(release, shop):
     equal("a zone in zones.nodes becomes the rack", admin.racks(shop), ["west"] * 3)
 
 
+def check_refusals(release):
+    done = release.apply("upgrade", check=False, sasl={}, external={})
+    say(done.returncode and "turn off sasl.enabled" in done.said,
+        "an upgrade that omits a value does not turn SASL off", done.said)
+    backup = release.kubectl("get", "secret", f"{NAME}-token", "-o", "yaml")
+    release.kubectl("delete", "secret", f"{NAME}-token")
+    done = release.apply("upgrade", check=False)
+    say(done.returncode and "token is missing" in done.said,
+        "an upgrade does not replace a lost token", done.said)
+    release.kubectl("create", "-f-", input=backup)
+
+
 def page(release):
     values = yaml.safe_load(from_page("image: "))
     # All brokers have to share the one node.
@@ -146,6 +158,7 @@ def page(release):
             check_tier(release, shop, issuer)
         else:
             skip("tiered storage", MISSING)
+        check_refusals(release)
         check_upgrade(release, shop)
 
         release.helm("uninstall")
