@@ -130,6 +130,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_ANSWER	(1ull << 12)
 #define KBROKER_FEATURE_ROUND	(1ull << 13)
 #define KBROKER_FEATURE_PAUSE	(1ull << 14)
+#define KBROKER_FEATURE_TXN_MEMBER	(1ull << 15)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
@@ -413,6 +414,18 @@ struct kbroker_answer {
 	__u32 flags;
 };
 
+/**
+ * struct kbroker_rewind - argument of KBROKER_IOC_TXN_REWIND
+ * @partition: a partition of the member
+ * @flags: must be 0
+ * @offset: the first record that the transaction is not to consume
+ */
+struct kbroker_rewind {
+	__s32 partition;
+	__u32 flags;
+	__s64 offset;
+};
+
 #define KBROKER_IOC_MAGIC		0xB6
 #define KBROKER_IOC_SET_FORMAT		_IOW(KBROKER_IOC_MAGIC, 1, __u32)
 #define KBROKER_IOC_SET_ACKS		_IOW(KBROKER_IOC_MAGIC, 2, __s32)
@@ -440,5 +453,6 @@ struct kbroker_answer {
 #define KBROKER_IOC_TXN_FAIL		_IO(KBROKER_IOC_MAGIC, 24)
 #define KBROKER_IOC_GET_RETENTION	_IOR(KBROKER_IOC_MAGIC, 25, struct kbroker_retention)
 #define KBROKER_IOC_GET_QUEUE		_IOWR(KBROKER_IOC_MAGIC, 26, struct kbroker_queue)
+#define KBROKER_IOC_TXN_REWIND		_IOW(KBROKER_IOC_MAGIC, 27, struct kbroker_rewind)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

@@ -22,6 +22,7 @@
 #ifndef _KBROKER_TRANSACTION_H
 #define _KBROKER_TRANSACTION_H
 
+#include <kbroker/member.h>
 #include <kbroker/producer.h>
 
 #ifdef __cplusplus
@@ -82,6 +83,42 @@ int kbroker_producer_commit(struct kbroker_producer *producer, int transaction);
  * has failed with that error, and may still take effect.
  */
 int kbroker_producer_abort(struct kbroker_producer *producer, int transaction);
+
+/**
+ * kbroker_member_join() - consume in a transaction that a producer has begun
+ * @member: the member; the record of its last poll belongs to the transaction, unless it was
+ *	committed
+ * @transaction: its descriptor; -1 leaves a transaction that has ended
+ *
+ * The records that kbroker_member_poll() returns count as consumed only if the transaction
+ * commits. After an abort, the member gets them again. Their partitions stay with the member
+ * until the transaction ends, so end it soon. From then on kbroker_member_poll() fails with
+ * -ECANCELED, until the member joins another transaction or leaves. That also holds after the
+ * broker has stopped and come back. kbroker_member_commit() is -EBUSY in a transaction.
+ *
+ *	for (;;) {
+ *		transaction = kbroker_producer_begin(producer, 0);
+ *		err = kbroker_member_join(member, transaction);
+ *		if (kbroker_member_poll(member, &order, -1) == 1)
+ *			err = kbroker_producer_send(producer, bill(&order), NULL);
+ *		err = kbroker_producer_commit(producer, transaction);
+ *		close(transaction);
+ *	}
+ *
+ * Return: 0; -EBUSY if the member has consumed records in a transaction that is still open;
+ * -EOPNOTSUPP if the module or the cluster is too old; or as kbroker_producer_join().
+ */
+int kbroker_member_join(struct kbroker_member *member, int transaction);
+
+/**
+ * kbroker_member_rewind() - take records out of the member's transaction, to get them again
+ * @member: a member in a transaction
+ * @partition: their partition
+ * @offset: the first of them; the transaction still consumes the earlier ones
+ *
+ * Return: 0; -EINVAL if the member is in no transaction; -ECANCELED if that has ended.
+ */
+int kbroker_member_rewind(struct kbroker_member *member, int32_t partition, int64_t offset);
 
 #ifdef __cplusplus
 }
