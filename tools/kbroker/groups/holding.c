@@ -169,9 +169,7 @@ void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
 		return;
 	if (hold.compacted)
 		kb_warn("topic %s is not compacted while it has retention.hold.groups", topic);
-	if (hold.ms >= 0 && hold.held_ms == hold.ms)
-		kb_warn("retention.hold.groups has no effect on topic %s: retention.hold.max.ms is not above retention.ms",
-			topic);
+	kb_retention_warn_futile(&hold, topic);
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
 	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
 	if (!kb_nl_call(nl, msg, take_partition, &held))

@@ -2,6 +2,7 @@
 /* The command line of "kbroker work", which runs a command for each job of a queue. */
 #include <sys/param.h>
 
+#include "groups/hold.h"
 #include "groups/retries.h"
 #include "kbroker.h"
 #include "kernel/hold.h"
@@ -16,6 +17,7 @@ static const struct kb_opt work_opts[] = {
 	{ "later", 0, "STATUS=TIME",
 	  "delay the job on this exit status, without counting an attempt; repeatable" },
 	KB_OPT_RETRY_FOR,
+	KB_OPT_HOLD,
 	{ "timeout", 0, "TIME",
 	  "kill a command after this time, such as 30s, and release its job" },
 	{ "count", 'c', "N", "exit after running the command N times" },
@@ -34,6 +36,7 @@ static int read_options(struct kb_work_options *options, struct kb_work_queues *
 	ret = kb_check_queue(queues->group) ?: kb_hold_check_join(queues->group) ?:
 	      kb_opt_s64("jobs", 1, KBROKER_WORKER_JOBS_MAX, &jobs);
 	queues->jobs = (uint32_t)jobs;
+	queues->hold = kb_opt_has("hold");
 	/* Elsewhere a bare number means ms. Here "--timeout 30" would then make a dead letter of each job. */
 	return ret ?: kb_opt_s64("count", 1, INT64_MAX, &options->count) ?:
 	       kb_arg_span("--timeout", kb_opt_get("timeout"), 1, INT32_MAX, &options->timeout_ms) ?:
@@ -72,6 +75,15 @@ static int set_retries(const char *group, int64_t ms)
 	return ret;
 }
 
+static int hold_topics(const struct kb_work_queues *queues)
+{
+	int i, ret = KB_OK;
+
+	for (i = 0; queues->hold && i < queues->count && ret == KB_OK; i++)
+		ret = kb_hold_add(queues->list[i].dev.topic, queues->group);
+	return ret;
+}
+
 static void warn_of_retention(const struct kb_work_queues *queues, const struct kb_later *later, int64_t retry_ms)
 {
 	int64_t later_ms = 0, ms;
@@ -99,7 +111,7 @@ static int cmd_work(int argc, char **argv)
 
 	(void)argc;
 	ret = read_options(&options, &queues) ?: kb_retry_for_read(&retry_ms) ?: add_topics(&queues, argv[0]) ?:
-	      check_program(argv[1]) ?: set_retries(queues.group, retry_ms);
+	      check_program(argv[1]) ?: hold_topics(&queues) ?: set_retries(queues.group, retry_ms);
 	if (ret == KB_OK) {
 		warn_of_retention(&queues, &options.later, retry_ms);
 		return kb_work_run(&options, &queues);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "groups/hold.h"
 #include "kbroker.h"
 #include "kernel/objects.h"
 #include "lib/comeback.h"
@@ -105,6 +106,9 @@ static void reopen_queue(struct kb_work_queues *queues, struct kb_work_queue *qu
 
 	if (!err) {
 		kb_remark("topic %s is back", queue->dev.topic);
+		/* A topic that was created again has no hold. Its jobs run even if that fails. */
+		if (queues->hold)
+			kb_hold_add(queue->dev.topic, queues->group);
 		return;
 	}
 	queue->retry_at = kb_mono_ms() + KBL_COMEBACK_MS;

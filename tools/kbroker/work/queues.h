@@ -38,6 +38,7 @@ struct kb_work_queue {
  * struct kb_work_queues - all queues of the worker
  * @group: the group
  * @jobs: how many jobs the worker holds at most
+ * @hold: the retention of each topic is to wait for the group
  * @list: the queues, from the highest priority to the lowest
  * @count: entries of @list
  * @opened_at: when a queue was last opened
@@ -46,6 +47,7 @@ struct kb_work_queue {
 struct kb_work_queues {
 	const char *group;
 	uint32_t jobs;
+	bool hold;
 	struct kb_work_queue list[KB_WORK_TOPICS_MAX];
 	int count;
 	int64_t opened_at;
