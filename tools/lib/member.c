@@ -7,6 +7,9 @@
  * to G24 of the ABI. The broker takes back the rest of a read when the member commits or is
  * slow. That rest is read twice, so the member returns to single records then, each time for
  * longer.
+ *
+ * A transaction is committed without a call for the member. So in a transaction the page counts
+ * each record as soon as it is returned, and the member reads batches from the start.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +18,8 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <unistd.h>
+
+#include <kbroker/transaction.h>
 
 #include "base/limits.h"
 #include "lib.h"
@@ -35,9 +40,12 @@
  * struct kbroker_member - see <kbroker/member.h>
  * @reader: walks the batches in @buf; it has no record unless @walking
  * @progress: the shared page; @no_page until that is needed
+ * @joined: 1 in a transaction, else 0; it is added to the offset that the page gets
  * @partition: of the batches
  * @batches: the device has the batch format
  * @walking: the last record was one of the batches in @buf
+ * @holds: the last poll has returned a record that is neither committed nor in a transaction
+ * @losses: that of @link when the member got that record, or joined its transaction
  * @singles: records that were read one by one, without a wait or a commit
  * @singles_max: at this count the member switches to batches
  * @no_page: stands in for the page
@@ -53,9 +61,12 @@
 struct kbroker_member {
 	struct kbroker_reader reader;
 	struct kbroker_progress *progress;
+	s64 joined;
 	s32 partition;
 	bool batches;
 	bool walking;
+	bool holds;
+	unsigned int losses;
 	u32 singles;
 	u32 singles_max;
 	struct kbroker_progress no_page;
@@ -84,7 +95,7 @@ static inline void kbl_member_recall(struct kbroker_member *m)
 	__atomic_store_n(&progress->recalled, 1, __ATOMIC_RELAXED);
 }
 
-static int kbl_member_join(struct kbroker_member *m)
+static int kbl_member_join_group(struct kbroker_member *m)
 {
 	struct kbroker_group join = { .name = (uintptr_t)m->group, .len = strlen(m->group) };
 	int fd;
@@ -104,7 +115,7 @@ static int kbl_member_join(struct kbroker_member *m)
 static int kbl_member_attach(void *reader)
 {
 	struct kbroker_member *m = reader;
-	int err = m->fd < 0 ? kbl_member_join(m) : kbl_comeback_match(&m->link.topic, m->fd);
+	int err = m->fd < 0 ? kbl_member_join_group(m) : kbl_comeback_match(&m->link.topic, m->fd);
 
 	m->short_since = 0;
 	m->singles = 0;
@@ -306,7 +317,7 @@ static inline bool kbl_member_is_recalled(const struct kbroker_member *m)
 /* Count the last record of the batches, and leave the rest of them to the broker. */
 static void kbl_member_end_walk(struct kbroker_member *m)
 {
-	if (m->walking)
+	if (m->walking && !m->joined)
 		kbl_member_count(m, m->progress->consumed + 1);
 	m->walking = false;
 	/* The reader keeps its memory, which the last message points into. */
@@ -326,11 +337,97 @@ int kbroker_member_commit(struct kbroker_member *m)
 {
 	int err;
 
+	if (m->joined)
+		return -EBUSY;
 	if (m->walking)
 		kbl_member_back_off(m);
 	m->singles = 0;
 	err = kbl_member_ioctl(m, KBROKER_IOC_COMMIT, NULL);
+	if (!err)
+		m->holds = false;
 	return err == -EAGAIN && m->link.waits ? -ESTALE : err;
+}
+
+/* Whether the member's transaction has ended with a device that is closed. Call with the lock. */
+static bool kbl_member_is_cut_off(const struct kbroker_member *m)
+{
+	return m->joined && m->losses != m->link.losses;
+}
+
+/* An ioctl about transactions, with the lock; -EAGAIN if the broker has gone and is awaited */
+static int kbl_member_ask(struct kbroker_member *m, unsigned long request, void *arg)
+{
+	struct kbroker_info info;
+	int err = ioctl(m->fd, request, arg) ? -errno : 0;
+
+	if (!err)
+		return 0;
+	if (kbl_link_check(&m->link))
+		return -EAGAIN;
+	if (!kbl_device_info(m->fd, &info) && !(info.features & KBROKER_FEATURE_TXN_MEMBER))
+		return -EOPNOTSUPP;
+	return err;
+}
+
+static int kbl_member_enter(struct kbroker_member *m, __s32 transaction)
+{
+	int err;
+
+	do {
+		err = kbl_link_await(&m->link) ?:
+		      kbl_member_ask(m, KBROKER_IOC_TXN_JOIN, &transaction);
+	} while (err == -EAGAIN && m->link.away);
+	if (err)
+		return err;
+	/* The group gets the record of a closed device again, so its output must not be stored. */
+	if (m->holds && m->losses != m->link.losses)
+		ioctl(m->fd, KBROKER_IOC_TXN_FAIL);
+	/* This counts the last record. Before the join, that would have consumed it for good. */
+	kbl_member_end_walk(m);
+	m->joined = 1;
+	m->holds = false;
+	m->losses = m->link.losses;
+	m->singles = m->singles_max;
+	return 0;
+}
+
+static int kbl_member_leave(struct kbroker_member *m)
+{
+	__s32 none = -1;
+	int err = m->link.away ? 0 : kbl_member_ask(m, KBROKER_IOC_TXN_JOIN, &none);
+
+	if (err && !m->link.away)
+		return err;
+	if (m->joined)
+		kbl_member_end_walk(m);
+	m->joined = 0;
+	return 0;
+}
+
+int kbroker_member_join(struct kbroker_member *m, int transaction)
+{
+	int err;
+
+	kbl_link_lock(&m->link);
+	err = transaction == -1 ? kbl_member_leave(m) : kbl_member_enter(m, transaction);
+	kbl_link_unlock(&m->link);
+	return err;
+}
+
+int kbroker_member_rewind(struct kbroker_member *m, int32_t partition, int64_t offset)
+{
+	struct kbroker_rewind rewind = { .partition = partition, .offset = offset };
+	int err;
+
+	if (!m->joined)
+		return -EINVAL;
+	kbl_member_end_walk(m);
+	kbl_link_lock(&m->link);
+	err = kbl_member_is_cut_off(m) ? 0 : kbl_member_ask(m, KBROKER_IOC_TXN_REWIND, &rewind);
+	if (kbl_member_is_cut_off(m))
+		err = -ECANCELED;
+	kbl_link_unlock(&m->link);
+	return err;
 }
 
 /* false: there is no page, as with a module before version 0.3 */
@@ -374,7 +471,7 @@ static bool kbl_member_walk(struct kbroker_member *m, struct kbroker_message *me
 
 	if (ret > 0) {
 		message->partition = m->partition;
-		kbl_member_count(m, message->offset);
+		kbl_member_count(m, message->offset + m->joined);
 		m->walking = true;
 		return true;
 	}
@@ -404,6 +501,9 @@ static int kbl_member_read(struct kbroker_member *m, struct kbroker_message *mes
 		if (len > 0 && !m->batches) {
 			m->singles++;
 			err = kbl_record_decode(m->buf.bytes, len, &m->headers, message);
+			/* A transaction must not consume a record that the program never got. */
+			if (err && m->joined)
+				ioctl(m->fd, KBROKER_IOC_TXN_FAIL);
 			return err ? err : 1;
 		}
 		if (len > 0) {
@@ -436,9 +536,11 @@ static int kbl_member_wait(struct kbroker_member *m, struct kbroker_message *mes
 	int ret;
 
 	for (;;) {
+		if (kbl_member_is_cut_off(m))
+			return -ECANCELED;
 		ret = kbl_link_tend(&m->link) ?: kbl_member_read(m, message);
 		if (ret == -ENODEV && kbl_link_lose(&m->link))
-			ret = m->link.away;
+			ret = m->joined ? -ECANCELED : m->link.away;
 		if (ret && ret != -EAGAIN)
 			return ret;
 		if (!left)
@@ -459,12 +561,20 @@ static noinline int kbl_member_poll_other(struct kbroker_member *m, struct kbrok
 {
 	int ret;
 
-	if (m->walking && kbl_member_is_recalled(m))
-		kbl_member_back_off(m);
+	if (m->walking && kbl_member_is_recalled(m)) {
+		if (m->joined)
+			kbl_member_end_walk(m);
+		else
+			kbl_member_back_off(m);
+	}
 	if (m->walking && kbl_member_walk(m, message))
 		return 1;
 	kbl_link_lock(&m->link);
 	ret = kbl_member_wait(m, message, timeout_ms);
+	if (!m->joined) {
+		m->holds = ret == 1;
+		m->losses = m->link.losses;
+	}
 	kbl_link_unlock(&m->link);
 	/* The read may have cleared the recall of a stop. */
 	if (kbl_link_is_stopped(&m->link))
@@ -481,6 +591,6 @@ int kbroker_member_poll(struct kbroker_member *m, struct kbroker_message *messag
 		return kbl_member_poll_other(m, message, timeout_ms);
 	}
 	message->partition = m->partition;
-	kbl_member_count(m, message->offset);
+	kbl_member_count(m, message->offset + m->joined);
 	return 1;
 }

@@ -70,6 +70,7 @@ void kbroker_member_close(struct kbroker_member *member);
  * -ESTALE: max_poll_ms has passed; others have its partitions, and it gets new ones.
  * -EBADMSG, -EFBIG, -EOPNOTSUPP: a batch cannot be read.
  * -ENODEV: the topic was deleted, or the broker has stopped.
+ * -ECANCELED: the member was stopped, or its transaction has ended (kbroker_member_join()).
  * -EINTR: a signal arrived. -ENOMEM: out of memory.
  */
 int kbroker_member_poll(struct kbroker_member *member, struct kbroker_message *message,
@@ -84,6 +85,7 @@ int kbroker_member_poll(struct kbroker_member *member, struct kbroker_message *m
  * if it could not be written. With KBROKER_OPEN_WAIT it is -ESTALE while the broker is away, and
  * the group gets the last record again.
  * It is also -ESTALE once after a restart of the broker that makes records come again.
+ * In a transaction it is -EBUSY.
  */
 int kbroker_member_commit(struct kbroker_member *member);
 

@@ -96,17 +96,23 @@ int kbroker_producer_abort(struct kbroker_producer *producer, int transaction);
  * -ECANCELED, until the member joins another transaction or leaves. That also holds after the
  * broker has stopped and come back. kbroker_member_commit() is -EBUSY in a transaction.
  *
- *	for (;;) {
+ *	do {
  *		transaction = kbroker_producer_begin(producer, 0);
- *		err = kbroker_member_join(member, transaction);
+ *		if (transaction < 0 || kbroker_member_join(member, transaction))
+ *			exit(1);
  *		if (kbroker_member_poll(member, &order, -1) == 1)
- *			err = kbroker_producer_send(producer, bill(&order), NULL);
+ *			kbroker_producer_send(producer, bill(&order), NULL);
  *		err = kbroker_producer_commit(producer, transaction);
  *		close(transaction);
- *	}
+ *	} while (!err);
+ *
+ * Whatever a commit returns, the member continues behind the last transaction that took effect.
+ * A call that fails changes nothing: a member that is in no transaction then counts its last
+ * record at the next poll. With KBROKER_OPEN_WAIT a join waits for the broker. If that has stopped
+ * since the member got its last record, the transaction cannot commit, and the record comes again.
  *
  * Return: 0; -EBUSY if the member has consumed records in a transaction that is still open;
- * -EOPNOTSUPP if the module or the cluster is too old; or as kbroker_producer_join().
+ * -EOPNOTSUPP if the module or the cluster is too old; -EINTR; or as kbroker_producer_join().
  */
 int kbroker_member_join(struct kbroker_member *member, int transaction);
 
@@ -116,7 +122,8 @@ int kbroker_member_join(struct kbroker_member *member, int transaction);
  * @partition: their partition
  * @offset: the first of them; the transaction still consumes the earlier ones
  *
- * Return: 0; -EINVAL if the member is in no transaction; -ECANCELED if that has ended.
+ * Return: 0; -EINVAL if the member is in no transaction, or the topic has no such partition;
+ * -ECANCELED if the transaction has ended.
  */
 int kbroker_member_rewind(struct kbroker_member *member, int32_t partition, int64_t offset);
 
