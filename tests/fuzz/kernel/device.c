@@ -331,6 +331,8 @@ IOCTL(SET_TARGET, struct kbroker_target, ask_number("partition", "0"), FLAGS)
 IOCTL(COMMIT, int, 0)
 IOCTL(GET_RETENTION, struct kbroker_retention, 0)
 IOCTL(TXN_FAIL, int, 0)
+IOCTL(TXN_REWIND, struct kbroker_rewind, .partition = ask_number("partition", "0"),
+		  .offset = ask_number("offset", "0"), FLAGS)
 IOCTL(SET_MAX_POLL, __u64, ask_number("ms", "1000"))
 IOCTL(GET_SHARE, struct kbroker_share, (uintptr_t)buffer_end - 64, ask_number("room", "16"), FLAGS)
 IOCTL(SET_ISOLATION, __u32, ask_number("isolation", "0"))
