@@ -45,6 +45,24 @@ struct kbr_handle_counts {
 };
 
 /**
+ * struct kbr_topic_mishaps - losses of records that their writers may not have noticed
+ * @pipe_error: negative errno of the last .pipe device that was closed after a failure; 0 none
+ * @pipe_ms: monotonic time of that close
+ * @expired: number of records that were older than retention.ms when they were appended
+ * @expired_ms: monotonic time of the last such append
+ * @expired_oldest_ms: the greatest age that such a batch had
+ *
+ * The fields only serve reports, so each is read and written once, without a lock or an order.
+ */
+struct kbr_topic_mishaps {
+	int pipe_error;
+	s64 pipe_ms;
+	atomic64_t expired;
+	s64 expired_ms;
+	s64 expired_oldest_ms;
+};
+
+/**
  * struct kbr_topic - one topic
  * @node: in kbr_broker.topics
  * @by_id: in kbr_broker.topics_by_id
@@ -80,6 +98,7 @@ struct kbr_handle_counts {
  * @added_from: the first of the partitions that were added last (READ_ONCE)
  * @untiered: tiering was switched off, with deletion allowed, since the broker started (READ_ONCE)
  * @added_ms: monotonic time at which they were added; 0 if the start has found them (READ_ONCE)
+ * @mishaps: since the broker started
  */
 struct kbr_topic {
 	struct rb_node node;
@@ -112,6 +131,7 @@ struct kbr_topic {
 	u32 added_from;
 	bool untiered;
 	s64 added_ms;
+	struct kbr_topic_mishaps mishaps;
 };
 
 /**

@@ -193,7 +193,7 @@ static int kbr_open_close_line(struct kbr_open *open)
  */
 static int kbr_open_close_pipe(struct kbr_open *open, int err)
 {
-	const struct kbr_topic *topic = kbr_open_topic(open);
+	struct kbr_topic *topic = kbr_open_topic(open);
 	int known = READ_ONCE(open->writer.broken), ret;
 
 	kbr_writer_fail(&open->writer, err);
@@ -201,10 +201,13 @@ static int kbr_open_close_pipe(struct kbr_open *open, int err)
 	err = known ?: err ?: ret;
 	if (err)
 		kbr_open_fail_txn(open, err);
-	if (err && err != -EINTR && !xchg(&open->writer.logged, true))
+	if (err && err != -EINTR && !xchg(&open->writer.logged, true)) {
+		WRITE_ONCE(topic->mishaps.pipe_ms, kbr_clock_mono_ms());
+		WRITE_ONCE(topic->mishaps.pipe_error, err);
 		pr_warn_ratelimited("%s: %s: process %d closed a .pipe device after a failure (%pe); its last records may be missing\n",
 				    topic->broker->name, topic->name, task_tgid_nr(current),
 				    ERR_PTR(err));
+	}
 	return err;
 }
 

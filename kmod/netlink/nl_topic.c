@@ -4,6 +4,7 @@
  */
 #include <linux/user_namespace.h>
 
+#include "base/clock.h"
 #include "control/config_set.h"
 #include "netlink/nl.h"
 #include "ops/topic_ops.h"
@@ -15,6 +16,23 @@ static_assert((int)KBR_TOPIC_DELETED == (int)KBROKER_TOPIC_STATE_DELETED);
 static_assert(KBR_TOPIC_NAME_MAX == KBROKER_TOPIC_NAME_MAX);
 static_assert(KBR_TOPIC_PARTITIONS_MAX == KBROKER_TOPIC_PARTITIONS_MAX);
 static_assert(KBR_TOPIC_PARTITIONS_MAX - 1 == KBROKER_PARTITION_MAX);
+
+static int kbr_nl_topic_fill_mishaps(struct sk_buff *skb, const struct kbr_topic_mishaps *mishaps)
+{
+	s64 pipe_ms = READ_ONCE(mishaps->pipe_ms), expired_ms = READ_ONCE(mishaps->expired_ms);
+	s64 expired = atomic64_read(&mishaps->expired), now_ms = kbr_clock_mono_ms();
+	int err = READ_ONCE(mishaps->pipe_error);
+
+	if (err && (kbr_nl_put_u32(skb, KBROKER_A_TOPIC_PIPE_ERROR, -err) ||
+		    kbr_nl_put_u64(skb, KBROKER_A_TOPIC_PIPE_ERROR_AGE_MS, now_ms - pipe_ms)))
+		return -EMSGSIZE;
+	if (expired && (kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_RECORDS, expired) ||
+			kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_AGE_MS, now_ms - expired_ms) ||
+			kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_OLDEST_MS,
+				       READ_ONCE(mishaps->expired_oldest_ms))))
+		return -EMSGSIZE;
+	return 0;
+}
 
 /** kbr_nl_topic_fill() - attributes of a struct kbr_topic; sleeps for its broker's topics_sem */
 int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
@@ -32,7 +50,8 @@ int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u16(skb, KBROKER_A_TOPIC_MODE, READ_ONCE(topic->mode)) ||
 	    (topic->internal && nla_put_flag(skb, KBROKER_A_TOPIC_INTERNAL)) ||
 	    nla_put_u8(skb, KBROKER_A_TOPIC_STATE, READ_ONCE(topic->state)) ||
-	    kbr_nl_put_u32(skb, KBROKER_A_TOPIC_HANDLES, READ_ONCE(topic->opens.count)))
+	    kbr_nl_put_u32(skb, KBROKER_A_TOPIC_HANDLES, READ_ONCE(topic->opens.count)) ||
+	    kbr_nl_topic_fill_mishaps(skb, &topic->mishaps))
 		return -EMSGSIZE;
 
 	down_read(&topic->broker->topics_sem);

@@ -1292,6 +1292,37 @@ attribute-sets:
           big-endian, which are the number of the partition (u32), the leader epoch
           of the last record (s32, -1 if unknown), and the offset behind that record
           (s64, -1 if the log is damaged or its end is unknown).
+      -
+        name: pipe-error
+        type: u32
+        byte-order: big-endian
+        doc: |
+          The errno of the last .pipe device of the topic that was closed on this
+          broker after a failure; absent if there was none since the broker started.
+      -
+        name: pipe-error-age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Milliseconds since that close.
+      -
+        name: expired-records
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of records that this broker has appended as leader, since it started,
+          in batches that were already older than retention.ms; absent if there were
+          none. Mirrored and restored batches do not count, nor do those that a
+          retention hold keeps.
+      -
+        name: expired-age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Milliseconds since the last of those batches arrived.
+      -
+        name: expired-oldest-ms
+        type: u64
+        byte-order: big-endian
+        doc: The greatest age, in milliseconds, that one of those batches had on arrival.
   -
     name: topic-record
     subset-of: topic
@@ -4352,6 +4383,11 @@ operations:
             - state
             - config
             - handles
+            - pipe-error
+            - pipe-error-age-ms
+            - expired-records
+            - expired-age-ms
+            - expired-oldest-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

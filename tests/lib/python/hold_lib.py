@@ -25,6 +25,11 @@ def age(name, *hours, partition=0, dev=DEV):
     os.close(fd)
 
 
+def holders(name, command=kbroker):
+    topics = {each["topic"]: each for each in json.loads(command("topic", "list", "--json"))}
+    return topics[name]["configs"].get(GROUPS, "").split(",")
+
+
 def ranges(name, command=kbroker):
     return [(each.get("log_start"), each.get("high_watermark")) for each in json.loads(command("partition", "list", name, "--json"))]
 

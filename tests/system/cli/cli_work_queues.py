@@ -115,9 +115,11 @@ def retention(name):
     said = warnings("retention.ms=10h", "retention.hold.groups=other")
     say("is 6.0 h old, and retention deletes jobs after 10.0 h" in said and f"--config retention.hold.groups=other,{name}'" in said,
         "at half of the retention the worker names the remedy", said)
+    say("'kbroker work --hold'" in said, "and the option for it", said)
     equal("which ends the warning", warnings(f"retention.hold.groups=other,{name}"), "")
     said = warnings("retention.hold.max.ms=11h")
     say("after 11.0 h" in said and "retention.hold.max.ms=" in said, "a hold has a limit, too", said)
+    say("--hold" not in said, "which the option does not raise", said)
     said = warnings("retention.hold.max.ms=-1", "retention.bytes=500000")
     say("raise retention.bytes" in said and "oldest" not in said, "and so has the size", said)
 

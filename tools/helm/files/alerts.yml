@@ -197,6 +197,20 @@ groups:
         annotations:
           summary: "The remote storage of {{ $labels.instance }} has missing or damaged records"
           description: "kbroker tier verify names their offsets."
+      - alert: KbrokerPipeFailed
+        expr: max by (job, instance) (kbroker_findings{kind="pipe_failed"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "A .pipe device on {{ $labels.instance }} has failed, and may have lost records"
+          description: "kbroker top names the topic. Write the missing records again."
+      - alert: KbrokerRecordsTooOld
+        expr: max by (job, instance) (kbroker_findings{kind="records_too_old"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has received records that are older than their retention"
+          description: "kbroker top names the topic. Raise retention.ms, or correct the timestamps."
       - alert: KbrokerTransactionOpen
         expr: max by (job, topic, partition) (kbroker_open_transaction_seconds) > 960
         labels:

@@ -95,6 +95,13 @@ char *kb_retention_remedy(const struct kb_retention *retention, const char *grou
 			   group, too_short ? " --config " KB_CONFIG_HOLD_MAX "=TIME" : "");
 }
 
+const char *kb_retention_shortcut(const char *remedy)
+{
+	if (!strstr(remedy, KB_CONFIG_HOLD_GROUPS "=") || strstr(remedy, KB_CONFIG_HOLD_MAX "="))
+		return "";
+	return ", as 'kbroker work --hold' does";
+}
+
 void kb_retention_warn_futile(const struct kb_retention *retention, const char *topic)
 {
 	if (retention->ms >= 0 && retention->held_ms == retention->ms)
@@ -112,8 +119,9 @@ void kb_retention_warn_wait(struct kb_nl *nl, const char *topic, const char *gro
 	life = kb_retention_ms(&retention, group);
 	if (life >= 0 && ms >= life) {
 		config = kb_retention_remedy(&retention, group, ms);
-		kb_warn("%s lets a job wait for %s, but retention deletes jobs after %s; keep the jobs with 'kbroker topic alter %s --config %s'",
-			option, kb_human_span(ms, wait), kb_human_span(life, limit), topic, config);
+		kb_warn("%s lets a job wait for %s, but retention deletes jobs after %s; keep the jobs with 'kbroker topic alter %s --config %s'%s",
+			option, kb_human_span(ms, wait), kb_human_span(life, limit), topic, config,
+			kb_retention_shortcut(config));
 		free(config);
 	}
 	free(retention.groups);

@@ -52,6 +52,8 @@ void kb_retention_load(struct kb_nl *nl, const char *topic, struct kb_retention 
 int64_t kb_retention_ms(const struct kb_retention *retention, const char *group);
 /** kb_retention_remedy() - the text after "--config" that keeps the jobs of @group beyond the age @ms; to be freed */
 char *kb_retention_remedy(const struct kb_retention *retention, const char *group, int64_t ms);
+/** kb_retention_shortcut() - the words that offer --hold if it does the same as @remedy, or "" */
+const char *kb_retention_shortcut(const char *remedy);
 /** kb_retention_warn_futile() - warn if a hold keeps no record longer than retention.ms does */
 void kb_retention_warn_futile(const struct kb_retention *retention, const char *topic);
 /** kb_retention_warn_wait() - warn if @topic deletes a job of @group within the @ms for which @option lets it wait */

@@ -34,10 +34,12 @@
 #define TXN_MS		(16 * 60000LL)
 /* A mirror's loss is news for so long */
 #define LOSS_MS		(7 * 24 * 3600 * 1000LL)
-/* A failed append is an error for so long, and then a warning */
+/* A failed append or .pipe is an error for so long, and then a warning */
 #define APPEND_ERROR_MS		(5 * 60000LL)
 #define APPEND_WARNING_MS	(24 * 3600 * 1000LL)
-/* The same times for a memory limit that was reached */
+/* The arrival of expired records is a warning for so long */
+#define EXPIRED_WARNING_MS	(24 * 3600 * 1000LL)
+/* A memory limit that was reached is an error for so long, and then a warning */
 #define LIMIT_ERROR_MS		(5 * 60000LL)
 #define LIMIT_WARNING_MS	(3600 * 1000LL)
 /* Free space of a disk, in per cent */
@@ -418,6 +420,72 @@ static void check_appends(struct kb_watch *watch)
 	    strerror((int)last->append_error), more);
 }
 
+/* ---- losses that writers can miss ---- */
+
+static void check_pipes(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, failed = 0;
+	char span[24];
+
+	for (i = 0; i < now->topics_count; i++) {
+		const struct kb_snap_topic *topic = &now->topics[i];
+
+		if (!topic->pipe_error || topic->pipe_age_ms > APPEND_WARNING_MS ||
+		    failed++ >= NAMED_MAX)
+			continue;
+		add(watch, "pipe_failed",
+		    topic->pipe_age_ms > APPEND_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
+		    kb_strdup(KERNEL_LOG), "A .pipe device of topic %s failed %s ago: %s. %s %s",
+		    topic->name, kb_human_span(topic->pipe_age_ms, span),
+		    kb_errno_cause(-(int)topic->pipe_error),
+		    "Its last records may be missing: write them again.",
+		    "A shell notices such a failure only if it writes through cat.");
+	}
+	if (failed > NAMED_MAX)
+		add(watch, "pipe_failed", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+		    "A .pipe device has failed in %zu more topics.", failed - NAMED_MAX);
+}
+
+/* The warning ends early once the topic's configs would keep such records. */
+static bool expires_arrivals(const struct kb_snap_topic *topic)
+{
+	const struct kb_retention *retention = &topic->hold;
+
+	if (!topic->expired || topic->expired_age_ms > EXPIRED_WARNING_MS)
+		return false;
+	if (retention->groups && retention->held_ms != retention->ms)
+		return false;
+	return retention->ms >= 0 &&
+	       retention->ms - topic->expired_age_ms < topic->expired_oldest_ms;
+}
+
+static void check_arrivals(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	char ago[24], oldest[24], limit[24];
+	size_t i, found = 0;
+
+	for (i = 0; i < now->topics_count; i++) {
+		const struct kb_snap_topic *topic = &now->topics[i];
+
+		if (!expires_arrivals(topic) || found++ >= NAMED_MAX)
+			continue;
+		add(watch, "records_too_old", KB_NOTICE_WARNING,
+		    kbroker_about("topic describe %s --configs", topic->name, "topic list"),
+		    "Topic %s received %" PRIu64 " record%s up to %s old, last %s ago, %s %s. %s",
+		    topic->name, topic->expired, plural(topic->expired),
+		    kb_human_span(topic->expired_oldest_ms, oldest),
+		    kb_human_span(topic->expired_age_ms, ago),
+		    "but retention deletes records after", kb_human_span(topic->hold.ms, limit),
+		    "Raise retention.ms or correct the timestamps, and resend what was deleted.");
+	}
+	if (found > NAMED_MAX)
+		add(watch, "records_too_old", KB_NOTICE_WARNING, kbroker("topic list --json"),
+		    "%zu more topics received records that are older than their retention.",
+		    found - NAMED_MAX);
+}
+
 /* ---- the cluster ---- */
 
 static void check_membership(struct kb_watch *watch)
@@ -622,6 +690,15 @@ static void check_groups(struct kb_watch *watch)
 		    "%zu more groups are behind.", behind - NAMED_MAX);
 }
 
+static const char *hold_advice(const struct kb_snap *now, const char *name, const char *group)
+{
+	const struct kb_snap_topic *topic = kb_snap_topic(now, name);
+
+	if (!topic || kb_hold_names(topic->hold.groups, group))
+		return "";
+	return " With 'kbroker work --hold', retention.ms waits for unfinished jobs.";
+}
+
 /* Returns whether there was anything to say. A loss is news until the queue has got ahead of retention. */
 static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
 {
@@ -648,8 +725,9 @@ static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
 	if (losing)
 		put(watch, -1, "jobs_lost", KB_NOTICE_WARNING,
 		    kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
-		    "Queue %s lost %" PRId64 " job%s that retention deleted.", group->name, KB_QUEUE(&sum, LOST),
-		    plural((size_t)KB_QUEUE(&sum, LOST)));
+		    "Queue %s lost %" PRId64 " job%s that retention deleted.%s", group->name,
+		    KB_QUEUE(&sum, LOST), plural((size_t)KB_QUEUE(&sum, LOST)),
+		    hold_advice(&watch->now, losing->topic, group->name));
 	if (KB_QUEUE(&sum, PAUSED))
 		put(watch, -1, "queue_paused", KB_NOTICE_WARNING,
 		    kbroker_about("group resume %s", group->name, "group list"),
@@ -942,6 +1020,8 @@ static void check_node(struct kb_watch *watch, const struct kb_snap *before)
 	check_broken(watch);
 	check_flaws(watch);
 	check_appends(watch);
+	check_pipes(watch);
+	check_arrivals(watch);
 	check_space(watch);
 	kb_notices_find_tier(watch);
 	check_syncs(watch, before);

@@ -100,7 +100,12 @@ struct kb_snap_part {
  * @dead_source: its config dead.letter.source, or NULL
  * @held: it has the config retention.hold.groups
  * @copy_disabled: it is tiered, and has remote.log.copy.disable=true
- * @hold: the groups that its retention waits for
+ * @hold: its retention, with the groups that it waits for; only if @held or @expired is set
+ * @pipe_error: errno of the last .pipe device that was closed after a failure, 0 none
+ * @pipe_age_ms: time since that close
+ * @expired: records that were older than its retention.ms when they arrived
+ * @expired_age_ms: time since the last of them arrived
+ * @expired_oldest_ms: the greatest age that one of them had then
  * @factor: replication factor
  * @open: open devices
  * @first: index of its first partition
@@ -127,6 +132,11 @@ struct kb_snap_topic {
 	bool held;
 	bool copy_disabled;
 	struct kb_retention hold;
+	uint32_t pipe_error;
+	int64_t pipe_age_ms;
+	uint64_t expired;
+	int64_t expired_age_ms;
+	int64_t expired_oldest_ms;
 	uint16_t factor;
 	uint32_t open;
 	size_t first;

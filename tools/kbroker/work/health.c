@@ -140,11 +140,11 @@ static void tell_retention(struct kb_topic_health *told, const char *topic, cons
 		kb_human_span(sum->oldest_ms, has);
 		kb_human_span(ms, limit);
 		if (sum->behind_ms < sum->oldest_ms)
-			kb_warn("the oldest job of topic %s is delayed and %s old, and retention deletes jobs after %s; keep the jobs with 'kbroker topic alter %s --config %s'",
-				topic, has, limit, topic, config);
+			kb_warn("the oldest job of topic %s is delayed and %s old, and retention deletes jobs after %s; keep the jobs with 'kbroker topic alter %s --config %s'%s",
+				topic, has, limit, topic, config, kb_retention_shortcut(config));
 		else
-			kb_warn("the oldest job of topic %s is %s old, and retention deletes jobs after %s; add workers, or keep the jobs with 'kbroker topic alter %s --config %s'",
-				topic, has, limit, topic, config);
+			kb_warn("the oldest job of topic %s is %s old, and retention deletes jobs after %s; add workers, or keep the jobs with 'kbroker topic alter %s --config %s'%s",
+				topic, has, limit, topic, config, kb_retention_shortcut(config));
 		if (kb_hold_names(retention->groups, group))
 			kb_remark("imported jobs stay longer: a hold also counts from their write");
 		free(config);

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+"""In a cluster: --hold on several nodes, and which node reports old records and a failed .pipe."""
+import json
+import subprocess
+
+from cluster_nodes import leader_of, run, whole
+from hold_lib import GROUPS, age, holders, options
+from tap import equal, say
+from waits import comes_true, wait_for
+
+# The nodes of a test share /run, where the commands of one machine take turns.
+OWN_RUN = "unshare", "--mount", "sh", "-ec", 'mount -t tmpfs run /run/kbroker; exec "$@"', "-"
+
+
+def listed(node):
+    return sorted(holders("t", node.run))
+
+
+def worker(node, group):
+    return subprocess.Popen((*OWN_RUN, "kbroker", "--netns", node.net, "--broker", node.name,
+                             "work", "t", "--group", group, "--hold", "--idle", "1ms", "true"))
+
+
+def holds(nodes):
+    workers = [worker(node, f"g{node.id}") for node in nodes]
+    equal("three nodes add groups together", [each.wait() for each in workers], [0, 0, 0])
+    say(comes_true(lambda: listed(nodes[0]) == ["g1", "g2", "g3"]), "the list has them all",
+        str(listed(nodes[0])))
+    late = worker(nodes[0], "late")
+    wait_for(lambda: "late" in listed(nodes[0]))
+    nodes[1].run("topic", "alter", "t", *options(f"{GROUPS}=other"))
+    equal("a worker whose entry is overwritten adds it again", (late.wait(), listed(nodes[0])),
+          (0, ["late", "other"]))
+    nodes[0].run("topic", "alter", "t", "--delete-config", GROUPS)
+
+
+def reporters(nodes, kind):
+    return [node.id for node in nodes
+            for each in json.loads(node.run("top", "--json"))["attention"] if each["kind"] == kind]
+
+
+def main(nodes):
+    nodes[0].run("topic", "create", "t", "--replication-factor", "3")
+    whole(nodes, "t")
+    holds(nodes)
+    leader = leader_of(nodes, "t", 0)
+    follower = next(node for node in nodes if node.id != leader)
+    age("t", 8 * 24, dev=f"/dev/{follower.name}")
+    equal("only the leader reports old records, although a follower took them",
+          reporters(nodes, "records_too_old"), [leader])
+
+    script = f"{{ echo a; echo >&2; read -r _; echo b; }} >/dev/{follower.name}/t/0.pipe"
+    with subprocess.Popen(("bash", "-c", script), stdin=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as shell:
+        shell.stderr.readline()
+        follower.link("down")
+        shell.communicate(b"\n")
+    equal("a shell on a node that is cut off sees no error", shell.returncode, 0)
+    equal("top on that node reports the failure", reporters([follower], "pipe_failed"),
+          [follower.id])
+    follower.link("up")
+    whole(nodes, "t")
+    equal("also when the node is back", reporters(nodes, "pipe_failed"), [follower.id])
+
+
+run(main)
