@@ -64,6 +64,8 @@
 #define KBR_CLUSTER_DEFERS	10
 /* From this level on, tiered logs have a history, and followers copy it. */
 #define KBR_CLUSTER_HISTORIES	10
+/* From this level on, coordinators store the positions of devices in transactions. */
+#define KBR_CLUSTER_DEVICE_OFFSETS	10
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */

@@ -25,6 +25,7 @@
 #include "broker/replica_defer.h"
 #include "chardev/chardev.h"
 #include "chardev/open.h"
+#include "devtxns/devtxn_read.h"
 #include "fs/kbrokerfs.h"
 #include "kbr_compat.h"
 
@@ -53,6 +54,7 @@ void kbr_open_free(struct kbr_open *open)
 	kbr_jobs_free(open->queue);
 	if (kbr_open_topic(open))
 		kbr_handle_del(&open->handle);
+	kbr_devtxn_drop_reader(&open->writer.txn_member);
 	kbr_member_free(open->joined);
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);

@@ -21,7 +21,7 @@ static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
 	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
 	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY | KBROKER_FEATURE_ANSWER |
-	KBROKER_FEATURE_ROUND | KBROKER_FEATURE_PAUSE;
+	KBROKER_FEATURE_ROUND | KBROKER_FEATURE_PAUSE | KBROKER_FEATURE_TXN_MEMBER;
 
 /* Return the open's cursor index for @partition, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
@@ -481,6 +481,15 @@ static long kbr_ioctl_get_share(struct kbr_open_group *group, void __user *arg)
 	return ret;
 }
 
+static long kbr_ioctl_rewind(struct kbr_open *open, void __user *arg)
+{
+	struct kbroker_rewind to;
+
+	if (copy_from_user(&to, arg, sizeof(to)))
+		return -EFAULT;
+	return to.flags ? -EINVAL : kbr_member_rewind(open, to.partition, to.offset);
+}
+
 /* I4: the ioctls that only a group member supports */
 static long kbr_ioctl_group(struct kbr_open *open, unsigned int cmd, void __user *arg)
 {
@@ -495,6 +504,8 @@ static long kbr_ioctl_group(struct kbr_open *open, unsigned int cmd, void __user
 		return kbr_ioctl_set_max_poll(group, arg);
 	case KBROKER_IOC_OPEN_PROGRESS:
 		return kbr_member_open_progress(open);
+	case KBROKER_IOC_TXN_REWIND:
+		return kbr_ioctl_rewind(open, arg);
 	default:
 		return kbr_ioctl_get_share(group, arg);
 	}
@@ -516,16 +527,17 @@ static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 }
 
 /* I3: return the access mode that ioctl @cmd requires, or 0. */
-static fmode_t kbr_ioctl_mode(unsigned int cmd)
+static fmode_t kbr_ioctl_mode(struct kbr_open *open, unsigned int cmd)
 {
 	switch (cmd) {
+	case KBROKER_IOC_TXN_JOIN:
+	case KBROKER_IOC_TXN_FAIL:
+		return kbr_open_group(open) ? 0 : FMODE_WRITE;
 	case KBROKER_IOC_SET_ACKS:
 	case KBROKER_IOC_SET_MIRROR:
 	case KBROKER_IOC_SET_TARGET:
 	case KBROKER_IOC_LAST_WRITE:
 	case KBROKER_IOC_TXN_BEGIN:
-	case KBROKER_IOC_TXN_JOIN:
-	case KBROKER_IOC_TXN_FAIL:
 	case KBROKER_IOC_WRITE_ROUND:
 		return FMODE_WRITE;
 	case KBROKER_IOC_SEEK_TIME:
@@ -586,6 +598,7 @@ static long kbr_ioctl_once(struct file *file, unsigned int cmd, void __user *use
 	case KBROKER_IOC_SET_MAX_POLL:
 	case KBROKER_IOC_GET_SHARE:
 	case KBROKER_IOC_OPEN_PROGRESS:
+	case KBROKER_IOC_TXN_REWIND:
 		return kbr_ioctl_group(open, cmd, user);
 	default:
 		return -ENOTTY;
@@ -605,7 +618,7 @@ static bool kbr_ioctl_waits(const struct file *file, unsigned int cmd)
 long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 {
 	struct kbr_open *open = file->private_data;
-	fmode_t mode = kbr_ioctl_mode(cmd);
+	fmode_t mode = kbr_ioctl_mode(open, cmd);
 	long ret = 0;
 
 	if (mode && !(file->f_mode & mode))

@@ -13,6 +13,8 @@
 #include "chardev/open.h"
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
+#include "devgroups/devgroup_txn.h"
+#include "devtxns/devtxn_read.h"
 
 /* Make a member for @open in @topic. Returns it, or an ERR_PTR() as kbr_member_join(). */
 static struct kbr_open_group *kbr_member_create(struct kbr_open *open, struct kbr_topic *topic,
@@ -133,6 +135,10 @@ void kbr_member_move(struct kbr_open *open)
 	struct kbr_open_group *group = open->reopen.group, *old = open->joined;
 	struct kbr_devgroup_member *member = &group->member;
 
+	/* X6: the restart has ended the member's transaction. */
+	kbr_devtxn_drop_reader(&open->writer.txn_member);
+	if (old->member.txn_step != KBR_DEVGROUP_TXN_NONE)
+		kbr_devgroup_txn_set(member, KBR_DEVGROUP_TXN_SEALED, NULL);
 	if (READ_ONCE(old->member.uncounted) || !kbr_open_topic(open)->broker->clean ||
 	    kbr_member_given(member) < kbr_member_given(&old->member) ||
 	    kbr_devgroup_local_unstored(old->member.dg))
@@ -155,7 +161,7 @@ void kbr_member_move(struct kbr_open *open)
  * @how: the kind of access
  *
  * Context: reader lock held. Return: 0, and kbr_member_exit() must follow; -ENODATA the broker is stopping; -ESTALE the
- * member exceeded its poll interval and lost its partitions; -ENOMEM.
+ * member exceeded its poll interval and lost its partitions; -ECANCELED its transaction has ended; -ENOMEM.
  */
 int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 {
@@ -165,6 +171,8 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 
 	if (likely(!news))
 		return 0;
+	if (news & KBR_DEVGROUP_SEALED)
+		return -ECANCELED;
 	if (news & KBR_DEVGROUP_ENDED)
 		err = -ENODATA;
 	if (!err && (news & KBR_DEVGROUP_CHANGED)) {
@@ -207,7 +215,7 @@ void kbr_member_look(struct kbr_open *open)
  * Commit the offsets of the records that were read, and wait until they are on disk.
  *
  * Context: process; sleeps. Return: 0; -ESTALE the member had lost its partitions; -ENODEV; -ENOSPC, -EIO; -ETIMEDOUT;
- * -EINTR; -ERESTARTSYS.
+ * -EINTR; -ERESTARTSYS; -EBUSY it is in a transaction.
  */
 int kbr_member_commit(struct kbr_open *open)
 {
@@ -220,6 +228,10 @@ int kbr_member_commit(struct kbr_open *open)
 		return -ENODEV;
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
+	if (READ_ONCE(member->txn_step) != KBR_DEVGROUP_TXN_NONE) {
+		mutex_unlock(&open->reader.lock);
+		return -EBUSY;
+	}
 	news = kbr_devgroup_enter(member, KBR_DEVGROUP_READ);
 	has_read = open->handle.read_any;
 	if (has_read && READ_ONCE(member->uncounted))
@@ -237,6 +249,24 @@ int kbr_member_commit(struct kbr_open *open)
 	if (err == -ESTALE)
 		WRITE_ONCE(member->uncounted, false);
 	return err;
+}
+
+/** kbr_member_rewind() - X8; 0, -EINVAL, -ERESTARTSYS, or as kbr_member_enter() */
+int kbr_member_rewind(struct kbr_open *open, u32 partition, s64 offset)
+{
+	struct kbr_devgroup_member *member = &kbr_open_group(open)->member;
+	int err = -EINVAL;
+
+	if (mutex_lock_interruptible(&open->reader.lock))
+		return -ERESTARTSYS;
+	if (READ_ONCE(member->txn_step) != KBR_DEVGROUP_TXN_NONE)
+		err = kbr_member_enter(open, KBR_DEVGROUP_AGAIN);
+	if (!err) {
+		err = kbr_devgroup_txn_rewind(member, partition, offset);
+		kbr_member_exit(open);
+	}
+	mutex_unlock(&open->reader.lock);
+	return err == -ENODATA ? -ECANCELED : err;
 }
 
 /*

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Transaction descriptors, and the writes of opens that have joined a transaction: T4 to T14 of the ABI.
+ * Members of groups join here too (X1).
  * devtxns/devtxn.h explains device transactions.
  */
 #include <linux/anon_inodes.h>
@@ -10,7 +11,9 @@
 #include <linux/seq_file.h>
 #include <linux/uaccess.h>
 
+#include "broker/cluster.h"
 #include "chardev/open.h"
+#include "devtxns/devtxn_read.h"
 #include "devtxns/devtxn_write.h"
 
 /* How often an append may ask whether its partition belongs to the transaction */
@@ -84,6 +87,34 @@ static int kbr_txn_check_member(struct kbr_writer *writer, bool join)
 	return writer->pending || (join && open) ? -EBUSY : 0;
 }
 
+/* X6: wait without the reader's lock, so that the open's other calls fail instead of waiting. */
+static int kbr_txn_set_reader(struct kbr_open *open, struct kbr_devtxn *txn)
+{
+	struct kbr_devtxn_member *member = &open->writer.txn_member;
+	struct kbr_broker *broker = kbr_open_topic(open)->broker;
+	struct kbr_devtxn *old;
+	int err;
+
+	if (txn && kbr_cluster_is_member(broker) &&
+	    kbr_cluster_level(broker) < KBR_CLUSTER_DEVICE_OFFSETS)
+		return -EOPNOTSUPP;
+	for (;;) {
+		if (mutex_lock_interruptible(&open->reader.lock))
+			return -ERESTARTSYS;
+		err = kbr_devtxn_set_reader(member, &kbr_open_group(open)->member, txn);
+		old = member->txn;
+		if (err == -EAGAIN)
+			kref_get(&old->ref);
+		mutex_unlock(&open->reader.lock);
+		if (err != -EAGAIN)
+			return err;
+		err = wait_event_interruptible(old->wait, READ_ONCE(old->step) > KBR_DEVTXN_ENDING);
+		kbr_devtxn_put(old);
+		if (err)
+			return err;
+	}
+}
+
 /* Join @txn, or with NULL leave. If that fails the open stays where it was. */
 static int kbr_txn_set_member(struct kbr_open *open, struct kbr_devtxn *txn)
 {
@@ -91,6 +122,8 @@ static int kbr_txn_set_member(struct kbr_open *open, struct kbr_devtxn *txn)
 	struct kbr_devtxn_member next = { .pending = &writer->pending };
 	int err;
 
+	if (kbr_open_group(open))
+		return kbr_txn_set_reader(open, txn);
 	if (mutex_lock_interruptible(&writer->lock))
 		return -ERESTARTSYS;
 	err = 0;

@@ -63,8 +63,7 @@ void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_m
 	member->generation++;
 }
 
-/* Return the group's committed offset for @sp, or -1. The caller holds the group's lock. */
-static s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
+s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
 {
 	const struct kbr_str topic = { .at = sp->dg->topic->name, .len = strlen(sp->dg->topic->name) };
 	struct kbr_group_offset found;
@@ -342,7 +341,8 @@ static bool kbr_devgroup_is_spare(const struct kbr_devgroup_part *sp)
 {
 	const struct kbr_devgroup_member *owner = sp->owner;
 
-	return !owner->proxy && !owner->busy && owner->begun != sp && list_empty(&sp->given);
+	return !owner->proxy && !owner->busy && owner->begun != sp && list_empty(&sp->given) &&
+	       (!sp->committing || owner->away);
 }
 
 /*
@@ -360,8 +360,7 @@ static u64 kbr_devgroup_next_grant(const struct kbr_devgroup *dg)
 	return dg->grants | number;
 }
 
-/* Move @sp to its target. If the owner is still using it, flag the owner, which then completes the move. */
-static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
+void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 {
 	struct kbr_devgroup_member *owner = sp->owner, *target = sp->target;
 
@@ -380,7 +379,8 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 		owner->generation++;
 		owner->notify = true;
 	}
-	if (!target)
+	/* X5: the next owner's position depends on the outcome of a transaction. */
+	if (!target || sp->committing || sp->pending)
 		return;
 	if (target->proxy) {
 		sp->grant = kbr_devgroup_next_grant(sp->dg);
@@ -398,8 +398,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 	target->notify = true;
 }
 
-/* Move all partitions that can move to their targets, and wake the affected members. */
-static void kbr_devgroup_settle(struct kbr_devgroup *dg)
+void kbr_devgroup_settle(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_member *member;
 	unsigned int i;
@@ -448,6 +447,8 @@ static void kbr_devgroup_forget(struct kbr_devgroup_member *member)
 	struct kbr_devgroup_part *sp, *next;
 
 	kbr_devgroup_take_back_locked(member);
+	if (member->txn && !list_empty(&member->given))
+		member->txn->lost(member->txn);
 	list_for_each_entry_safe(sp, next, &member->given, given)
 		list_del_init(&sp->given);
 	member->begun = NULL;
@@ -529,6 +530,9 @@ bool kbr_devgroup_inherit(struct kbr_devgroup_member *member, struct kbr_devgrou
 	struct kbr_devgroup_part *sp;
 	bool offered;
 
+	/* The records of a transaction are read again, or have been committed. */
+	if (READ_ONCE(former->txn_step) != KBR_DEVGROUP_TXN_NONE)
+		return true;
 	if (!kbr_devgroup_owns(former, old) || (list_empty(&old->given) && former->begun != old))
 		return true;
 	mutex_lock(&dg->lock);
@@ -626,9 +630,13 @@ unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_dev
 		spin_unlock(&member->lock);
 		return KBR_DEVGROUP_ENDED;
 	}
+	if (unlikely(member->txn_step == KBR_DEVGROUP_TXN_SEALED)) {
+		spin_unlock(&member->lock);
+		return KBR_DEVGROUP_SEALED;
+	}
 	if (unlikely(member->lent) && how != KBR_DEVGROUP_LOOK)
 		kbr_devgroup_take_back_locked(member);
-	if (how == KBR_DEVGROUP_READ)
+	if (how == KBR_DEVGROUP_READ && member->txn_step == KBR_DEVGROUP_TXN_NONE)
 		kbr_devgroup_count(member);
 	if (likely(!member->wanted && !member->changed && !member->stale && !grown)) {
 		member->busy = true;
@@ -638,6 +646,10 @@ unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_dev
 	spin_unlock(&member->lock);
 
 	mutex_lock(&dg->lock);
+	if (member->txn_step == KBR_DEVGROUP_TXN_SEALED) {
+		mutex_unlock(&dg->lock);
+		return KBR_DEVGROUP_SEALED;
+	}
 	spin_lock(&member->lock);
 	if (member->stale && how != KBR_DEVGROUP_LOOK) {
 		news |= KBR_DEVGROUP_STALE;
@@ -754,6 +766,7 @@ void kbr_devgroup_describe(struct kbr_devgroup_member *member, u32 *list, unsign
 bool kbr_devgroup_ready(const struct kbr_devgroup_member *member)
 {
 	return READ_ONCE(member->changed) || READ_ONCE(member->stale) ||
+	       READ_ONCE(member->txn_step) == KBR_DEVGROUP_TXN_SEALED ||
 	       READ_ONCE(member->dg->ended) || kbr_devgroup_grown(member->dg);
 }
 

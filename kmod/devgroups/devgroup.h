@@ -76,6 +76,9 @@ struct kbr_devgroup_local;
  * @told_in: at a node, the sequence of the first STATE with @told
  * @seen: sequence of the last STATE that listed the partition (coordinator) or reported its release (node)
  * @reader: at the coordinator, the index of the node's member that reads the partition, or -1
+ * @committing: a transaction of its owner is committing records of it (devgroup_txn.h)
+ * @pending: the highest position that waits for the end of its transaction, or 0
+ *	(devgroup_pending.h; changed under commit_lock too)
  */
 struct kbr_devgroup_part {
 	struct kbr_devgroup *dg;
@@ -100,6 +103,8 @@ struct kbr_devgroup_part {
 	u64 told_in;
 	u64 seen;
 	s32 reader;
+	bool committing;
+	s64 pending;
 };
 
 #define KBR_DEVGROUP_PART_DIRTY	0	/* the part is in kbr_devgroup.dirty */
@@ -118,6 +123,22 @@ struct kbr_devgroup_loan {
 	s64 counted;
 	s64 end;
 	bool recalled;
+};
+
+/**
+ * enum kbr_devgroup_txn_step - how a member's reads count
+ * @KBR_DEVGROUP_TXN_NONE: outside of a transaction, each read counts the one before
+ * @KBR_DEVGROUP_TXN_OPEN: they count if the member's transaction commits
+ * @KBR_DEVGROUP_TXN_SEALED: its transaction is ending or has ended, and it cannot read
+ */
+enum kbr_devgroup_txn_step { KBR_DEVGROUP_TXN_NONE, KBR_DEVGROUP_TXN_OPEN, KBR_DEVGROUP_TXN_SEALED };
+
+/**
+ * struct kbr_devgroup_txn - a member's link to its transaction
+ * @lost: called under the member's lock when it loses records that the transaction has consumed
+ */
+struct kbr_devgroup_txn {
+	void (*lost)(struct kbr_devgroup_txn *link);
 };
 
 /**
@@ -147,6 +168,8 @@ struct kbr_devgroup_loan {
  * @poll_ms: poll interval: how long given records may stay uncounted, 0 for no limit (READ_ONCE)
  * @read_at: time of the last read, in jiffies
  * @poll_work: collects the progress of @loan, and enforces @poll_ms
+ * @txn_step: enum kbr_devgroup_txn_step (changed under @lock and kbr_devgroup.lock; READ_ONCE)
+ * @txn: the member's transaction, or NULL (@lock)
  * @pid: thread group id of the opener, in the initial pid namespace
  * @comm: process name of the opener
  */
@@ -176,6 +199,8 @@ struct kbr_devgroup_member {
 	u32 poll_ms;
 	unsigned long read_at;
 	struct delayed_work poll_work;
+	u8 txn_step;
+	struct kbr_devgroup_txn *txn;
 	pid_t pid;
 	char comm[TASK_COMM_LEN];
 };
@@ -196,6 +221,7 @@ struct kbr_devgroup_member {
  * @share_ms: current backoff while a partition is handed to or from a client (@commit_lock)
  * @commit_lock: ensures that positions are appended in the order in which they were collected
  * @commits: commits that are not known to be on disk, oldest first (@commit_lock)
+ * @has_pending: a part may have a pending position (@commit_lock)
  * @commit: work that commits the counted positions and completes @commits; holds a reference while queued
  * @commit_soon: optional callback for when @dirty becomes non-empty (any context)
  * @settled: optional callback for when partitions may have moved (@lock held)
@@ -219,6 +245,7 @@ struct kbr_devgroup {
 	unsigned int share_ms;
 	struct mutex commit_lock;
 	struct list_head commits;
+	bool has_pending;
 	struct delayed_work commit;
 	void (*commit_soon)(struct kbr_devgroup *dg);
 	void (*settled)(struct kbr_devgroup *dg);
@@ -240,6 +267,7 @@ enum kbr_devgroup_entry { KBR_DEVGROUP_READ, KBR_DEVGROUP_AGAIN, KBR_DEVGROUP_LO
 #define KBR_DEVGROUP_CHANGED	0x1	/* the member's partitions changed; see kbr_devgroup_list() */
 #define KBR_DEVGROUP_STALE		0x2	/* the member had lost all partitions, and has now rejoined */
 #define KBR_DEVGROUP_ENDED		0x4	/* the broker is stopping; positions no longer advance */
+#define KBR_DEVGROUP_SEALED	0x8	/* its transaction has ended; no read has begun */
 
 /** kbr_devgroup_alloc() - allocate a device group without members; NULL if there is no memory */
 struct kbr_devgroup *kbr_devgroup_alloc(struct kbr_topic *topic);
@@ -271,7 +299,7 @@ void kbr_devgroup_succeed(struct kbr_devgroup_member *member, struct kbr_devgrou
  * @how: the kind of access; a read makes a stale member rejoin
  *
  * Return: KBR_DEVGROUP_*. After KBR_DEVGROUP_CHANGED, the caller's list of partitions is outdated, and it must read
- * only from those that kbr_devgroup_list() returns.
+ * only from those that kbr_devgroup_list() returns. KBR_DEVGROUP_SEALED needs no kbr_devgroup_exit().
  */
 unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_devgroup_entry how);
 /**
@@ -355,6 +383,12 @@ struct kbr_devgroup_place {
 int kbr_devgroup_grow(struct kbr_devgroup *dg);
 /** kbr_devgroup_balance() - rebalance the partitions among the members; kbr_devgroup.lock held */
 void kbr_devgroup_balance(struct kbr_devgroup *dg);
+/** kbr_devgroup_settle() - move the partitions that can reach their targets; kbr_devgroup.lock held */
+void kbr_devgroup_settle(struct kbr_devgroup *dg);
+/** kbr_devgroup_move() - move @sp to its target, or have its owner do so later; kbr_devgroup.lock held */
+void kbr_devgroup_move(struct kbr_devgroup_part *sp);
+/** kbr_devgroup_part_committed() - the group's committed offset for @sp, or -1; group locked */
+s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp);
 /** kbr_devgroup_end_locked() - stop advancing the consumed offsets, and wake all members; kbr_devgroup.lock held */
 void kbr_devgroup_end_locked(struct kbr_devgroup *dg);
 /** kbr_devgroup_part_load_locked() - set @sp to its committed offset; needs commit_lock, dg and group locks */

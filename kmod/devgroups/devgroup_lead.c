@@ -38,6 +38,11 @@ bool kbr_devgroup_node_has_replica(const struct kbr_devgroup_member *member,
 	return !kbr_replica_get(part, &state, &role) || kbr_id_set_has(&state.replicas, node->id);
 }
 
+s32 kbr_devgroup_node_id(const struct kbr_devgroup_member *member)
+{
+	return container_of(member, struct kbr_devgroup_node, member)->id;
+}
+
 unsigned int kbr_devgroup_node_readers(const struct kbr_devgroup_member *member)
 {
 	return container_of(member, struct kbr_devgroup_node, member)->readers_count;
@@ -633,18 +638,6 @@ void kbr_devgroup_lead_ask(struct kbr_devgroup *dg)
 	mutex_unlock(&dg->lock);
 }
 
-/* Get a reference to the live device group for topic @id, or NULL. The caller holds the group's lock. */
-static struct kbr_devgroup *kbr_devgroup_lead_find_locked(struct kbr_group *group, const u8 id[16])
-{
-	struct kbr_devgroup *dg;
-
-	list_for_each_entry(dg, &group->devsets, devset.node)
-		if (!memcmp(dg->topic->id, id, sizeof(dg->topic->id)) &&
-		    !dg->ended && kref_get_unless_zero(&dg->ref))
-			return dg;
-	return NULL;
-}
-
 static struct kbr_topic *kbr_devgroup_find_topic(struct kbr_broker *broker,
 						 const struct kbr_devgroup_message *message)
 {
@@ -672,7 +665,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 
 	*code = 0;
 	kbr_group_lock(group);
-	dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
+	dg = kbr_devgroup_find_id_locked(group, message->topic_id);
 	kbr_group_unlock(group);
 	if (dg || !create)
 		return dg;
@@ -690,7 +683,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 		*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (!err) {
 		kbr_group_lock(group);
-		dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
+		dg = kbr_devgroup_find_id_locked(group, message->topic_id);
 		if (!dg) {
 			list_add_tail(&fresh->devset.node, &group->devsets);
 			swap(dg, fresh);

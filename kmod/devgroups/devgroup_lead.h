@@ -30,5 +30,7 @@ void kbr_devgroup_lead_stored(struct kbr_devgroup *dg, u64 first);
 void kbr_devgroup_lead_end(struct kbr_devgroup *dg);
 /** kbr_devgroup_lead_free() - free the coordinator's state when @dg itself is freed */
 void kbr_devgroup_lead_free(struct kbr_devgroup *dg);
+/** kbr_devgroup_node_id() - the node.id of the node that @member represents */
+s32 kbr_devgroup_node_id(const struct kbr_devgroup_member *member);
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_LEAD_H */

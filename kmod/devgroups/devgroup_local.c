@@ -322,7 +322,8 @@ static void kbr_local_settled(struct kbr_devgroup *dg)
 
 		if (sp->revoked && kbr_local_part_unstored(sp))
 			kbr_local_give_up(sp);
-		if (!sp->grant || sp->let_go || sp->owner || (!sp->wanted && weight))
+		if (!sp->grant || sp->let_go || sp->owner || sp->committing ||
+		    (!sp->wanted && weight))
 			continue;
 		/* No commit relies on it if all members have left, or get ESTALE anyway. */
 		if (!weight && !dg->ended)

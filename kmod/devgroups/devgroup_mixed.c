@@ -13,6 +13,7 @@
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_mixed.h"
 #include "devgroups/devgroup_offsets.h"
+#include "devgroups/devgroup_pending.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 #include "groups/group_truncation.h"
@@ -125,7 +126,7 @@ static void kbr_mixed_devices_give(struct kbr_devgroup *dg, struct kbr_mixed_dev
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
 		if (sp->share == KBR_DEVSET_LEAVING && !sp->owner && !round->gathering) {
-			if (sp->stored == sp->counted || round->written)
+			if (!sp->pending && (sp->stored == sp->counted || round->written))
 				sp->share = KBR_DEVSET_THEIRS;
 			else
 				round->again = true;
@@ -168,11 +169,12 @@ unsigned int kbr_devgroup_mixed_step(struct kbr_devgroup *dg)
 	unsigned int known, i;
 	bool follow;
 
+	round.again = kbr_devgroup_pending_follow(dg);
 	mutex_lock(&dg->lock);
 	round.gathering = dg->lead && kbr_devgroup_lead_waits(dg);
 	round.written = !kbr_devgroup_unwritten(dg);
 	known = dg->count;
-	round.again = !dg->ended && kbr_devgroup_grow(dg);
+	round.again |= !dg->ended && kbr_devgroup_grow(dg);
 	round.changed = dg->count != known;
 	kbr_group_lock(group);
 	if (unlikely(dg->sharing || dg->devset.member) && !dg->ended && group->state != KBR_GROUP_DEAD) {

@@ -188,13 +188,28 @@ static void kbr_devgroup_reap(struct kbr_devgroup *dg)
 	}
 }
 
+void kbr_devgroup_offset_init(struct kbr_group_offset *offset, const struct kbr_devgroup_part *sp,
+			      s64 position)
+{
+	const struct kbr_topic *topic = sp->dg->topic;
+
+	*offset = (struct kbr_group_offset) {
+		.topic = { .at = topic->name, .len = strlen(topic->name) },
+		.partition = sp->part->index,
+		.offset = position,
+		.leader_epoch = -1,
+		.metadata = { .at = "" },
+		.expire_ms = -1,
+	};
+	memcpy(offset->topic_id, topic->id, sizeof(topic->id));
+}
+
 /*
  * Collect the dirty positions into a new commit. Returns NULL if there are none, or ERR_PTR(-ENOMEM), in which case
  * they stay dirty. The caller holds commit_lock.
  */
 static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 {
-	struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
 	struct llist_node *first = llist_del_all(&dg->dirty), *node, *next;
 	struct kbr_devgroup_commit *commit;
 	unsigned int count = 0;
@@ -220,23 +235,17 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 		kbr_devgroup_part_clean(sp);
 		if (unlikely(sp->share == KBR_DEVSET_THEIRS))
 			continue;
+		/* This position would override the pending one. It is marked again after an abort. */
+		if (unlikely(sp->pending) && READ_ONCE(sp->counted) < sp->pending)
+			continue;
 		commit->parts[commit->count] = sp;
-		commit->offsets[commit->count] = (struct kbr_group_offset) {
-			.topic = topic,
-			.partition = sp->part->index,
-			.offset = READ_ONCE(sp->counted),
-			.leader_epoch = -1,
-			.metadata = { .at = "" },
-			.expire_ms = -1,
-		};
-		memcpy(commit->offsets[commit->count].topic_id, dg->topic->id, sizeof(dg->topic->id));
-		commit->count++;
+		kbr_devgroup_offset_init(&commit->offsets[commit->count++], sp,
+					 READ_ONCE(sp->counted));
 	}
 	return commit;
 }
 
-/* Append the dirty positions to the group's log. Returns 0, -ENOMEM or -ENODEV. The caller holds commit_lock. */
-static int kbr_devgroup_append(struct kbr_devgroup *dg)
+int kbr_devgroup_append(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_commit *commit;
 
@@ -462,6 +471,17 @@ static struct kbr_devgroup *kbr_devgroup_find_locked(struct kbr_group *group,
 
 	list_for_each_entry(dg, &group->devsets, devset.node)
 		if (dg->topic == topic && kref_get_unless_zero(&dg->ref))
+			return dg;
+	return NULL;
+}
+
+struct kbr_devgroup *kbr_devgroup_find_id_locked(struct kbr_group *group, const u8 id[16])
+{
+	struct kbr_devgroup *dg;
+
+	list_for_each_entry(dg, &group->devsets, devset.node)
+		if (!memcmp(dg->topic->id, id, sizeof(dg->topic->id)) &&
+		    !dg->ended && kref_get_unless_zero(&dg->ref))
 			return dg;
 	return NULL;
 }

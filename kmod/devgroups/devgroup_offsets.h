@@ -8,6 +8,7 @@
 #include "devgroups/devgroup.h"
 
 struct kbr_group;
+struct kbr_group_offset;
 
 /**
  * kbr_devgroup_join() - make @member a member of the group @name on @topic
@@ -50,6 +51,13 @@ int kbr_devgroup_errno(s16 code);
 struct kbr_devgroup *kbr_devgroup_create(struct kbr_group *group, struct kbr_topic *topic);
 /** kbr_devgroup_load() - load the committed offsets if @dg has no members or unwritten positions; commit_lock held */
 void kbr_devgroup_load(struct kbr_devgroup *dg);
+/** kbr_devgroup_offset_init() - fill in @offset for a commit of @position in @sp */
+void kbr_devgroup_offset_init(struct kbr_group_offset *offset, const struct kbr_devgroup_part *sp,
+			      s64 position);
+/** kbr_devgroup_append() - append the dirty positions; 0, -ENOMEM or -ENODEV; commit_lock held */
+int kbr_devgroup_append(struct kbr_devgroup *dg);
+/** kbr_devgroup_find_id_locked() - get the live device group for topic @id, or NULL; group locked */
+struct kbr_devgroup *kbr_devgroup_find_id_locked(struct kbr_group *group, const u8 id[16]);
 /** kbr_devgroup_unwritten() - is any consumed offset not yet known to be on disk? commit_lock held */
 bool kbr_devgroup_unwritten(struct kbr_devgroup *dg);
 void kbr_devgroup_put(struct kbr_devgroup *dg);

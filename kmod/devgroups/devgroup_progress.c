@@ -44,7 +44,8 @@ void kbr_devgroup_recall_locked(struct kbr_devgroup_member *member)
 	loan->recalled = true;
 	WRITE_ONCE(loan->page->recalled, 1);
 	loan->counted = min(max(READ_ONCE(loan->page->consumed), loan->counted), loan->end);
-	if (loan->counted == sp->counted)
+	/* In a transaction the records stay given, and only its commit counts them. */
+	if (loan->counted == sp->counted || member->txn_step != KBR_DEVGROUP_TXN_NONE)
 		return;
 	WRITE_ONCE(sp->counted, loan->counted);
 	kbr_devgroup_part_dirty(sp);
@@ -62,7 +63,7 @@ void kbr_devgroup_take_back_locked(struct kbr_devgroup_member *member)
 	if (member->loan.counted == member->loan.end)
 		return;
 	/* Rewind, and make the reader reposition as if the partition had been revoked and assigned again. */
-	sp->next = sp->counted;
+	sp->next = member->loan.counted;
 	sp->moves++;
 	WRITE_ONCE(member->changed, true);
 }

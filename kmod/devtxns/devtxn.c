@@ -13,6 +13,7 @@
 #include "broker/broker.h"
 #include "codec/kafka_error.h"
 #include "devtxns/devtxn.h"
+#include "devtxns/devtxn_read.h"
 #include "devtxns/devtxn_write.h"
 #include "txn/txn_set.h"
 #include "txn/txn_wait.h"
@@ -364,13 +365,17 @@ static void kbr_devtxns_begin_ends(void)
 void kbr_devtxn_work(struct work_struct *work)
 {
 	struct kbr_devtxn *txn = container_of(work, struct kbr_devtxn, work);
-	bool commit = txn->commit && !kbr_devtxn_settle(txn) && !READ_ONCE(txn->err);
-	enum kbr_devtxn_step step = commit ? KBR_DEVTXN_COMMITTED : KBR_DEVTXN_ABORTED;
-	bool over = true;
+	enum kbr_devtxn_step step;
+	bool commit, over = true;
+	LIST_HEAD(positions);
 
-	/* @txn->begun does not change any more: an ENDING transaction takes no partitions. */
+	kbr_devtxn_store_positions(txn, &positions);
+	commit = txn->commit && !kbr_devtxn_settle(txn) && !READ_ONCE(txn->err);
+	step = commit ? KBR_DEVTXN_COMMITTED : KBR_DEVTXN_ABORTED;
+	/* @txn->begun no longer changes: only this work adds partitions to an ENDING transaction. */
 	if (txn->begun)
 		step = kbr_devtxn_finish(txn, commit, &over);
+	kbr_devtxn_end_positions(&positions, step == KBR_DEVTXN_COMMITTED);
 	if (over && step != KBR_DEVTXN_UNKNOWN)
 		kbr_txn_own_return(txn->broker, txn->id);
 	mutex_lock(&txn->lock);

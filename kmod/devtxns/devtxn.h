@@ -12,7 +12,7 @@
  * Lifetime: kref. The descriptor, each open that has joined and the work hold one reference each.
  *
  * Lock order: the open's writer.lock, kbr_devtxn_part.lock (one write at a time), kbr_devtxn.lock (held only
- * briefly), and then the locks of txn/, remote/ and the broker layer.
+ * briefly), and then the locks of devgroups/, txn/, remote/ and the broker layer.
  */
 #ifndef _KBR_DEVTXNS_DEVTXN_H
 #define _KBR_DEVTXNS_DEVTXN_H
@@ -28,6 +28,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "devgroups/devgroup.h"
 #include "txn/txn.h"
 #include "txn/txn_own.h"
 
@@ -97,11 +98,15 @@ struct kbr_devtxn {
  * @txn: a reference, or NULL (under the open's lock; freed under RCU)
  * @node: in kbr_devtxn.members
  * @pending: bytes written to the open file that do not form a complete line (record) yet
+ * @reader: the member of a group whose position is part of @txn, or NULL (kbr_devtxn.lock)
+ * @link: lets @reader fail the transaction
  */
 struct kbr_devtxn_member {
 	struct kbr_devtxn *txn;
 	struct list_head node;
 	const size_t *pending;
+	struct kbr_devgroup_member *reader;
+	struct kbr_devgroup_txn link;
 };
 
 /**

@@ -273,15 +273,32 @@ static s16 kbr_devtxn_try_verify(struct kbr_broker *broker, struct kbr_txn_call 
 	return kbr_txn_verify(broker, &call->progress, &at->txn->who, &item);
 }
 
-int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
+static int kbr_devtxn_verify(const struct kbr_devtxn_part *at, bool final)
 {
 	struct kbr_devtxn_question question = { .call.try = kbr_devtxn_try_verify, .at = at };
-
-	int err = kbr_devtxn_ask(at->txn->broker, &question.call, p->final, false);
+	int err = kbr_devtxn_ask(at->txn->broker, &question.call, final, false);
 
 	/* After a signal the query still holds its message, so drop it here. */
 	kbr_txn_progress_drop(&question.call.progress);
-	return err ?: kbr_devtxn_stamp(at, p, true);
+	return err;
+}
+
+int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
+{
+	return kbr_devtxn_verify(at, p->final) ?: kbr_devtxn_stamp(at, p, true);
+}
+
+int kbr_devtxn_add_verified(struct kbr_devtxn *txn, struct kbr_partition *part)
+{
+	struct kbr_devtxn_part *at;
+
+	/* No device writes to @part, so only the caller uses @at. */
+	mutex_lock(&txn->lock);
+	at = kbr_devtxn_find_part(txn, part) ?: kbr_devtxn_alloc_part(txn, part);
+	mutex_unlock(&txn->lock);
+	if (IS_ERR(at))
+		return PTR_ERR(at);
+	return kbr_devtxn_ask(txn->broker, &at->add, true, false) ?: kbr_devtxn_verify(at, true);
 }
 
 /* Record a local append, and fail the transaction if a failed sync has lost the previous append. */
@@ -348,7 +365,7 @@ int kbr_devtxn_settle(struct kbr_devtxn *txn)
 	int err = 0, ret;
 	unsigned int i;
 
-	/* No lock is needed: an ending transaction gains no partitions. */
+	/* No lock is needed: only the caller adds partitions to an ending transaction. */
 	hash_for_each(txn->parts, i, at, node) {
 		ret = kbr_devtxn_settle_part(at);
 		err = err ?: ret;

@@ -67,8 +67,10 @@ void kbr_devtxn_write_end(struct kbr_devtxn_part *at, const struct kbr_produce *
 int kbr_devtxn_verify_here(const struct kbr_partition *part, const char *id,
 			   const struct kbr_batch *batch);
 
-/* For devtxn.c */
+/* For the work that ends the transaction */
 
+/** kbr_devtxn_add_verified() - add @part of an internal topic to @txn, and verify that it is open */
+int kbr_devtxn_add_verified(struct kbr_devtxn *txn, struct kbr_partition *part);
 /** kbr_devtxn_settle() - wait until all writes of @txn are committed; returns 0 or the first error */
 int kbr_devtxn_settle(struct kbr_devtxn *txn);
 /** kbr_devtxn_free_parts() - free the per-partition state, once no writer is left */

@@ -578,15 +578,16 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 {
 	struct kbr_partition *left = NULL;
 	s64 now = kbr_clock_mono_ms();
+	s16 code = 0;
 	bool done;
-	s16 code;
 
 	kbr_group_check_offsets(group, offsets, count, now_ms);
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
-	code = producer ? kbr_group_txn_check_locked(group, id, now) :
-			  kbr_group_check_commit_locked(group, id, now);
-	if (!code)
+	if (id)
+		code = producer ? kbr_group_txn_check_locked(group, id, now) :
+				  kbr_group_check_commit_locked(group, id, now);
+	if (id && !code)
 		kbr_consumer_check_offsets_locked(group, id, offsets, count);
 	kbr_group_set_codes(offsets, count, code);
 	done = kbr_group_commit_locked(group, offsets, count, producer, wait);

@@ -27,6 +27,7 @@ bool kbr_group_commit(struct kbr_group *group, const struct kbr_group_id *id,
 		      struct kbr_group_wait *wait);
 /**
  * kbr_group_commit_txn() - like kbr_group_commit(), but the offsets take effect when the transaction commits
+ * @id: NULL for devices, whose caller has checked that they own the partitions
  * @producer: NULL outside a transaction; @producer->guard is updated if the transaction coordinator must be asked first
  *
  * Return: as kbr_group_commit(). If the transaction coordinator must be asked first, @wait->err is -ENOTCONN, and no

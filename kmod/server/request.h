@@ -348,6 +348,7 @@ extern const struct kbr_handler kbr_handle_change_share_offsets;
 extern const struct kbr_handler kbr_handle_list_config_resources;
 extern const struct kbr_handler kbr_handle_describe_topic_partitions;
 extern const struct kbr_handler kbr_handle_devgroup;
+extern const struct kbr_handler kbr_handle_device_offsets;
 extern const struct kbr_handler kbr_handle_group_view;
 extern const struct kbr_handler kbr_handle_share_calls;
 

@@ -102,6 +102,7 @@ static const struct {
 	{ KBR_API_DEVGROUP, &kbr_handle_devgroup },
 	{ KBR_API_GROUP_VIEW, &kbr_handle_group_view },
 	{ KBR_API_SHARE_CALLS, &kbr_handle_share_calls },
+	{ KBR_API_DEVICE_OFFSETS, &kbr_handle_device_offsets },
 };
 
 const struct kbr_handler *kbr_handler_find(s16 key)

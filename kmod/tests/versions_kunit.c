@@ -419,6 +419,7 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	PEERS(DEVGROUP),
 	PEERS(GROUP_VIEW),
 	PEERS(SHARE_CALLS),
+	PEERS(DEVICE_OFFSETS),
 };
 
 static const struct kbr_versions_rule *kbr_versions_rule(s16 key, s16 version)

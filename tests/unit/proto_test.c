@@ -42,6 +42,7 @@ static const struct {
 	{ 90, 0, 1, 0, 0 },	{ 91, 0, 0, 0, 0 },	{ 92, 0, 0, 0, 0 },
 	/* between brokers of ours */
 	{ 10001, 0, 0, 0, 1 },	{ 10002, 0, 0, 0, 1 },	{ 10003, 0, 0, 0, 1 },
+	{ 10004, 0, 0, 0, 1 },
 };
 
 static void test_proto_ranges(void)

@@ -85,6 +85,7 @@ enum kbr_api_key {
 	KBR_API_DEVGROUP = 10001,
 	KBR_API_GROUP_VIEW = 10002,
 	KBR_API_SHARE_CALLS = 10003,
+	KBR_API_DEVICE_OFFSETS = 10004,
 };
 
 /* Tagged field of a topic in a CreateTopics response: the error that explains why its configs are missing */

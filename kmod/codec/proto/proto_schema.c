@@ -951,6 +951,29 @@ static const struct kbr_field devgroup_response[] = {
 	END
 };
 
+/* DeviceOffsets 0: a private request that stores positions in a transaction (devgroup_pending.h) */
+
+static const struct kbr_field device_offsets_request[] = {
+	FIELD("group", STRING),
+	FIELD("topic_id", UUID),
+	FIELD("epoch", S32),
+	FIELD("producer_id", S64),
+	FIELD("producer_epoch", S16),
+	FIELD("guard", S64),
+	ARRAY("partitions", MOST(PARTS),
+	      OF(FIELD("partition", S32),
+		 FIELD("grant", S64),
+		 FIELD("from", S64),
+		 FIELD("to", S64))),
+	END
+};
+
+static const struct kbr_field device_offsets_response[] = {
+	FIELD("error", S16),
+	FIELD("guard", S64),
+	END
+};
+
 /* GroupView 0: a private request that lists a broker's groups (group_wire.h) */
 
 static const struct kbr_field group_view_request[] = {
@@ -1090,6 +1113,8 @@ const struct kbr_api kbr_apis[] = {
 	    group_view_request, group_view_response),
 	API(SHARE_CALLS, "ShareCalls", 0, 0, 0, NEVER, NEVER,
 	    share_calls_request, share_calls_response),
+	API(DEVICE_OFFSETS, "DeviceOffsets", 0, 0, 0, NEVER, NEVER,
+	    device_offsets_request, device_offsets_response),
 };
 
 const unsigned int kbr_apis_count = ARRAY_SIZE(kbr_apis);

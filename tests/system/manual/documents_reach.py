@@ -13,7 +13,7 @@ from tap import equal, say
 
 OPEN, SASL = ("127.0.0.1", 9092), ("127.0.0.1", 9096)
 LOGIN = {18: ("ApiVersions", b""), 17: ("SaslHandshake", string("SCRAM-SHA-256")), 36: ("SaslAuthenticate", struct.pack(">i", 0))}
-PRIVATE = {10001: 0, 10002: 0, 10003: 0}
+PRIVATE = {10001: 0, 10002: 0, 10003: 0, 10004: 0}
 
 
 def read(name):
