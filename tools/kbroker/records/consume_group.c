@@ -21,6 +21,7 @@
 #include "kernel/objects.h"
 #include "lib/member.h"
 #include "records/held.h"
+#include "records/message.h"
 #include "records/printer.h"
 
 /* With --exit: how long records that are due may take to arrive, and how often the command looks for them */
@@ -41,7 +42,6 @@
  * @held: records that the command ends without
  * @append_time: timestamps are the broker's
  * @headers: headers of the current record
- * @headers_room: allocated entries
  */
 struct group_consume {
 	struct kb_topic_dev dev;
@@ -55,8 +55,7 @@ struct group_consume {
 	bool offline;
 	struct kb_held held;
 	bool append_time;
-	struct kb_bytes *headers;
-	size_t headers_room;
+	struct kb_header_list headers;
 };
 
 /* ---- becoming a member ---- */
@@ -165,46 +164,14 @@ static int note_ends(struct group_consume *g)
 
 /* ---- records ---- */
 
-/* decode the headers into names and values in turn */
-static int decode_headers(struct group_consume *g, const struct kbroker_message *message)
-{
-	struct kbroker_message_header header;
-	size_t i, pos = 0;
-
-	if ((size_t)message->headers_count * 2 > g->headers_room) {
-		g->headers_room = (size_t)message->headers_count * 2;
-		g->headers = kb_realloc(g->headers, g->headers_room * sizeof(*g->headers));
-	}
-	for (i = 0; i < message->headers_count; i++) {
-		if (kbroker_header_next(message, &pos, &header) != 1)
-			return kb_fail(EBADMSG, NULL, "topic %s: the device returned a malformed record", g->dev.topic);
-		g->headers[2 * i] = (struct kb_bytes){ header.key, header.key_len };
-		g->headers[2 * i + 1] = (struct kb_bytes){ header.value, header.value_len };
-	}
-	return KB_OK;
-}
-
 /* *@more becomes false after the last record that is wanted */
 static int print_record(struct group_consume *g, const struct kbroker_message *message, bool *more)
 {
-	struct kb_rec out;
-	int ret;
+	struct kb_rec out = { .topic = g->dev.topic, .append_time = g->append_time };
 
-	ret = decode_headers(g, message);
-	if (ret != KB_OK)
-		return ret;
-	out = (struct kb_rec){
-		.topic = g->dev.topic,
-		.partition = message->partition,
-		.leader_epoch = message->leader_epoch,
-		.append_time = g->append_time,
-		.offset = message->offset,
-		.timestamp = message->timestamp,
-		.key = { message->key, message->key_len },
-		.value = { message->value, message->value_len },
-		.headers = g->headers,
-		.headers_count = message->headers_count,
-	};
+	if (!kb_rec_from_message(&out, message, &g->headers))
+		return kb_fail(EBADMSG, NULL, "topic %s: the device returned a malformed record",
+			       g->dev.topic);
 	*more = kb_printer_print(&g->printer, &out);
 	return KB_OK;
 }
@@ -431,7 +398,7 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 	}
 	kbroker_member_close(g.member);
 	free(g.stop);
-	free(g.headers);
+	free(g.headers.parts);
 	kb_printer_release(&g.printer);
 	kb_topic_dev_release(&g.dev);
 	return ret == KB_OK && g.offline ? KB_REFUSED : ret;

@@ -8,6 +8,8 @@
 
 /* The timestamp of a record whose JSON has none */
 #define KB_JSON_NO_TIME INT64_MIN
+/* JSON needs up to six bytes for one of a record, and some for the names of its members. */
+#define KB_JSON_BYTES_MAX(batch_bytes) (6 * (size_t)(batch_bytes) + 4096)
 
 /**
  * struct kb_json_reader - a stream of records

@@ -8,11 +8,10 @@
 #include <unistd.h>
 
 #include "records/json_record.h"
+#include "records/message.h"
 #include "records/produce.h"
 
 #define READ_BYTES	(64u << 10)
-/* JSON needs up to six bytes for one of a record, and some for the names of its members. */
-#define LINE_BYTES_MAX(batch_bytes) (6 * (size_t)(batch_bytes) + 4096)
 
 /**
  * struct source - one file of JSON
@@ -45,32 +44,6 @@ static void blame_line(void *arg, const char *text)
 	free(s->where);
 	s->where = kb_asprintf("%s, line %" PRIu64 ": ", s->name, s->reader.split.line);
 	kb.where = s->where;
-}
-
-static bool encode_headers(struct source *s, const struct kb_rec *rec, struct kbroker_message *m)
-{
-	const struct kb_bytes *part, *end = rec->headers + 2 * rec->headers_count;
-	size_t room = m->headers_len, len = 0;
-	ssize_t n;
-
-	/* A length takes five bytes at most. */
-	for (part = rec->headers; part < end; part++)
-		room += part->len + 5;
-	s->headers = kb_realloc(s->headers, room);
-	for (part = rec->headers; part < end; part += 2) {
-		const struct kbroker_message_header header = { part[0].data, part[0].len, part[1].data, part[1].len };
-
-		n = kbroker_header_encode(s->headers + len, room - len, &header);
-		if (n < 0)
-			return false;
-		len += (size_t)n;
-	}
-	if (m->headers_len)
-		memcpy(s->headers + len, m->headers, m->headers_len);
-	m->headers = s->headers;
-	m->headers_len += len;
-	m->headers_count += (uint32_t)rec->headers_count;
-	return true;
 }
 
 /* The remainder keeps the records of a partition, and so those of a key, together and in order. */
@@ -109,7 +82,7 @@ static bool take(void *arg, const struct kb_rec *rec, const char *text, size_t l
 	s->status = kb_schedule_record(p, m.timestamp);
 	if (s->status != KB_OK)
 		return false;
-	if (rec->headers_count && !encode_headers(s, rec, &m))
+	if (rec->headers_count && !kb_rec_encode_headers(rec, &m, &s->headers))
 		s->status = kb_produce_too_long(p, "");
 	else
 		s->status = kb_produce_send(p, &m, (uintptr_t)s->reader.split.line, text, len);
@@ -151,7 +124,7 @@ int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progr
 	char *buf = kb_alloc(READ_BYTES);
 	int err;
 
-	kb_json_reader_init(&s.reader, LINE_BYTES_MAX(p->info.batch_bytes_max), take, &s);
+	kb_json_reader_init(&s.reader, KB_JSON_BYTES_MAX(p->info.batch_bytes_max), take, &s);
 	kb.blame = blame_line;
 	kb.blame_arg = &s;
 	err = read_all(&s, fd, buf, pr);
