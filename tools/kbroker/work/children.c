@@ -25,6 +25,7 @@
 #include "work/children.h"
 
 #define GUARD_STACK	(256u << 10)
+#define SPAWN_STACK	(64u << 10)
 /* Only its parent learns of the end of a process, so a family is looked at in these intervals. */
 #define LOOK_MS		50
 #define KILLED_LOOK_MS	5
@@ -151,20 +152,25 @@ static int find_free(const struct kb_children *children)
 	return slot;
 }
 
-/* In the child; returns a negative errno. */
-static int execute(struct kb_children *children, int slot, char **argv, const struct kb_delivery *job)
+/* In the child; returns 0, or -1 with errno. */
+static int enter_slot(struct kb_children *children, int slot)
 {
 	setsid();
 	children->pids[slot] = getpid();
 	/* The guard may be killed together with the worker. */
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	/* If the worker has died already, the guard may have missed this process. */
-	if (getppid() != children->worker)
-		return -ESRCH;
-	sigprocmask(SIG_SETMASK, &children->mask, NULL);
-	if (!kb_delivery_export(job))
-		execvp(argv[0], argv);
-	return -errno;
+	if (getppid() != children->worker) {
+		errno = ESRCH;
+		return -1;
+	}
+	return sigprocmask(SIG_SETMASK, &children->mask, NULL);
+}
+
+static void fill_slot(struct kb_children *children, int slot, pid_t pid)
+{
+	children->pids[slot] = pid;
+	children->list[slot] = (struct kb_child){ .kill_at = KB_NEVER, .family.leader = pid };
 }
 
 int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job)
@@ -176,15 +182,16 @@ int kb_children_start(struct kb_children *children, char **argv, const struct kb
 		return -errno;
 	pid = fork();
 	if (!pid) {
-		err = -execute(children, slot, argv, job);
+		if (!enter_slot(children, slot) && !kb_delivery_export(job))
+			execvp(argv[0], argv);
+		err = errno;
 		TEMP_FAILURE_RETRY(write(report[1], &err, sizeof(err)));
 		_exit(EXIT_FAILURE);
 	}
 	err = pid < 0 ? errno : 0;
 	close(report[1]);
 	if (pid > 0) {
-		children->pids[slot] = pid;
-		children->list[slot] = (struct kb_child){ .kill_at = KB_NEVER, .family.leader = pid };
+		fill_slot(children, slot, pid);
 		if (TEMP_FAILURE_RETRY(read(report[0], &err, sizeof(err))) > 0) {
 			TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
 			kb_children_free_slot(children, slot);
@@ -192,6 +199,61 @@ int kb_children_start(struct kb_children *children, char **argv, const struct kb
 	}
 	close(report[0]);
 	return err ? -err : slot;
+}
+
+/**
+ * struct spawn - the arguments of kb_children_spawn(), in memory that its child shares
+ * @children: the commands
+ * @slot: the slot of this one
+ * @argv: its words
+ * @fds: its standard descriptors
+ * @err: the child's errno if it could not execute the command
+ */
+struct spawn {
+	struct kb_children *children;
+	int slot;
+	char **argv;
+	const int *fds;
+	int err;
+};
+
+static int execute(void *arg)
+{
+	struct spawn *spawn = arg;
+	int fd = 0;
+
+	while (fd <= STDERR_FILENO && dup2(spawn->fds[fd], fd) == fd)
+		fd++;
+	if (fd > STDERR_FILENO && !enter_slot(spawn->children, spawn->slot))
+		execvp(spawn->argv[0], spawn->argv);
+	spawn->err = errno;
+	_exit(EXIT_FAILURE);
+}
+
+/* After fork(), each page of this process's large buffers would cause a fault again. */
+int kb_children_spawn(struct kb_children *children, char **argv, const int fds[3])
+{
+	struct spawn spawn = { children, find_free(children), argv, fds };
+	size_t words = 0, size;
+	char *stack;
+	pid_t pid;
+
+	/* execvp() copies the words to its stack for a script without an interpreter. */
+	while (argv[words])
+		words++;
+	size = roundup(SPAWN_STACK + words * sizeof(*argv), 64);
+	stack = kb_realloc(NULL, size);
+	pid = clone(execute, stack + size, CLONE_VM | CLONE_VFORK | SIGCHLD, &spawn);
+	if (pid < 0)
+		spawn.err = errno;
+	else if (spawn.err)
+		TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+	free(stack);
+	if (spawn.err)
+		kb_children_free_slot(children, spawn.slot);
+	else
+		fill_slot(children, spawn.slot, pid);
+	return spawn.err ? -spawn.err : spawn.slot;
 }
 
 /* ---- ending ---- */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The processes of "kbroker work". Each command has a session of its own: a terminal's Ctrl-C does not
- * reach it, and all that it has started can be found (family.h). None outlives the worker.
+ * The processes of "kbroker work" and "kbroker transform". Each command has a session of its own:
+ * a terminal's Ctrl-C does not reach it, and all that it has started can be found (family.h). None
+ * outlives the worker.
  */
 #ifndef KBROKER_TOOL_WORK_CHILDREN_H
 #define KBROKER_TOOL_WORK_CHILDREN_H
@@ -70,6 +71,8 @@ int kb_children_init(struct kb_children *children, int slots);
 void kb_children_release(struct kb_children *children);
 /* Runs a command in a free slot, which must exist. Returns the slot, or a negative errno. */
 int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job);
+/** kb_children_spawn() - kb_children_start() with @fds as standard input, output and error */
+int kb_children_spawn(struct kb_children *children, char **argv, const int fds[3]);
 /** kb_children_reap() - return the slot of a command that has just exited, or -1 */
 int kb_children_reap(struct kb_children *children);
 /** kb_children_end() - have a slot's family get SIGTERM, and SIGKILL within @grace_ms */

@@ -24,8 +24,7 @@ int kb_work_queues_add(struct kb_work_queues *queues, const char *topic)
 	return kb_topic_dev_find(topic, &queues->list[queues->count++].dev);
 }
 
-/* Returns @before if the broker does not answer, as in a container that has another network namespace. */
-static bool is_restoring(const char *topic, bool before)
+bool kb_work_is_restoring(const char *topic, bool before)
 {
 	bool restoring = before;
 	struct kb_nl nl;
@@ -51,7 +50,7 @@ static int check_topic(struct kb_work_queue *queue, const char *root)
 	bool told = queue->restoring;
 
 	free(path);
-	queue->restoring = !err && is_restoring(queue->dev.topic, told);
+	queue->restoring = !err && kb_work_is_restoring(queue->dev.topic, told);
 	if (queue->restoring && !told)
 		kb_warn("waiting for topic %s: its restore is unfinished", queue->dev.topic);
 	return queue->restoring ? EAGAIN : err;

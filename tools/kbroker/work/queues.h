@@ -54,6 +54,9 @@ struct kb_work_queues {
 	bool ending;
 };
 
+/* Whether a restore has not finished @topic; @before if the broker does not answer */
+bool kb_work_is_restoring(const char *topic, bool before);
+
 /* The functions that return an int return KB_OK, or an exit status after they have reported the error. */
 int kb_work_queues_add(struct kb_work_queues *queues, const char *topic);
 /* A queue is left closed if its topic is being restored, or if a signal ends the wait for the coordinator. */
