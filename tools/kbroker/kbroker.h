@@ -297,6 +297,7 @@ extern const struct kb_cmd kb_cmds_selftest[];
 extern const struct kb_cmd kb_cmds_produce[];
 extern const struct kb_cmd kb_cmds_consume[];
 extern const struct kb_cmd kb_cmds_work[];
+extern const struct kb_cmd kb_cmds_transform[];
 extern const struct kb_cmd kb_cmds_mirror[];
 extern const struct kb_cmd kb_cmds_backup[];
 extern const struct kb_cmd kb_cmds_restore[];

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""The units of a worker, of the backups, of a mirror and of tiered storage."""
+"""The units of a worker, of a transform, of the backups, of a mirror and of tiered storage."""
 import re
 
 from systemd_lib import LOG, TOP, UNITS, need_own_machine, read, write
@@ -30,6 +30,20 @@ def worker(machine):
                  f"timeout 60 grep -x 'packers two' {HOME}/begun", f"systemctl stop {unit}",
                  "timeout 60 kbroker work jobs --group packers --count 1 "
                  "printenv KBROKER_ATTEMPT | grep -x 1")
+
+
+def transform(machine):
+    unit = "kbroker-transform@loud"
+    write(f"{ETC}/transforms/loud.conf", "INPUT=quiet\nOUTPUT=loud\nOPTIONS=--linger 0\n"
+          "COMMAND=sed -e '/bad one/q3' -e s/o/O/\n")
+    machine.step("kbroker-transform@.service runs a transform", "kbroker topic create quiet",
+                 "kbroker topic create loud", "echo one >/dev/kbroker/quiet/0",
+                 f"systemctl start {unit}", "timeout 60 grep -qx One /dev/kbroker/loud/0",
+                 f"systemctl stop {unit}", f"! systemctl is-failed {unit}")
+    machine.step("it is not restarted at a bad record", "echo bad one >/dev/kbroker/quiet/0",
+                 f"systemctl start {unit}", until(f"systemctl is-failed {unit}"),
+                 f"systemctl show -P ExecMainStatus {unit} | grep -x 65",
+                 f"systemctl reset-failed {unit}")
 
 
 def setting(line):
@@ -77,4 +91,4 @@ def upgraded_tier(machine):
                  "mv new kbroker", upgrade, f"readlink /proc/{pid}/exe | grep 'kbroker$'")
 
 
-run(start_broker, worker, backup, mirror, tier, upgraded_tier)
+run(start_broker, worker, transform, backup, mirror, tier, upgraded_tier)

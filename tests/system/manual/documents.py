@@ -146,6 +146,9 @@ def main():
     for page in ("Documentation/use/queues.rst", "Documentation/use/queue-operations.rst"):
         try_session(page, literal(read(page)))
     clean()
+    page = "Documentation/use/transforms.rst"
+    try_session(page, literal(read(page)))
+    clean()
     for page in ("Documentation/start/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
         try_session(page, literal(read(page)))
         check_convergence()

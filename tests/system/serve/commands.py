@@ -153,6 +153,10 @@ def jobs():
         ends("the manual's worker runs",
              shell("\n".join(commands).replace(" work ", " work --count 1 "), cwd="app"), 0, "")
         equal("and has done its job on the host", (HOME / "app/done").read_text().strip(), "hello")
+        call("topic", "create", "loud")
+        ends("a transform runs the host's program",
+             call("transform", "jobs", "loud", "-G", "g", "--idle", "1ms", "tr", "a-z", "A-Z"), 0, "")
+        ends("and commits its output", call("consume", "loud", "-o", "0", "-e"), 0, "HELLO")
         ends("--host-files shares no data", call("produce", "jobs", "/etc/passwd"), 1, UNSHARED)
         ends("a directory whose files would be lost is named",
              call("transaction", "run", "sh", "-c", "exit 7"), 7, "directory is not shared")

@@ -93,7 +93,7 @@ static void offer_argument(const char *kind, const char *topic, const char *brok
 {
 	char path[512];
 
-	if (starts(kind, "TOPIC")) {
+	if (starts(kind, "TOPIC") || strstr(kind, "-TOPIC")) {
 		snprintf(path, sizeof(path), "/dev/%s", broker);
 		offer_dir(path, prefix);
 	} else if (starts(kind, "PARTITION") && topic) {
@@ -144,7 +144,7 @@ static void offer_positional(const struct kb_cmd *cmd, int index, const char *to
 			/* GROUP is a consumer group here, but a group of users as an option's value */
 			if (!strcmp(kind, "GROUP"))
 				offer_dump(KBROKER_CMD_GROUP_GET, offer_group, prefix);
-			else if (cmd->runs_other && strcmp(kind, "TOPIC"))
+			else if (cmd->runs_other && !strstr(kind, "TOPIC"))
 				puts(repeats ? ":file" : ":command");
 			else
 				offer_argument(kind, topic, broker, prefix);

@@ -35,6 +35,8 @@ const struct kb_object kb_objects[] = {
 	{ "produce", "write records to a topic", kb_cmds_produce },
 	{ "consume", "read records from a topic", kb_cmds_consume },
 	{ "work", "run a command for each job in a queue", kb_cmds_work },
+	{ "transform", "pipe a topic through a command into another topic, exactly once",
+	  kb_cmds_transform },
 	{ "mirror", "replicate or migrate topics from or to another Kafka cluster",
 	  kb_cmds_mirror },
 	{ "backup", "create, list, verify and prune backups", kb_cmds_backup },

@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The formats, partitions and options of "kbroker transform"."""
+import json
+import subprocess
+
+from device_lib import kbroker, topic
+from queue_lib import numbered, put, run_parts
+from tap import equal, say
+from transform_lib import described, drain, outputs, produce, start, stored, values
+from work_lib import ends
+
+RECORDS = ({"key": "k", "payload": "two\nlines", "headers": ["h", "1", "null", None], "ts": 5},
+           {"key_base64": "/wA=", "payload_base64": "AP8K", "ts": 6},
+           {"key": "", "payload": None, "ts": 7})
+
+
+def contents(name):
+    return [[each[part] for part in ("key", "value", "headers", "timestamp")]
+            for each in stored(name)]
+
+
+def lines(name):
+    outputs(name)
+    put(name, b"a", b"", b"\0\xff\r", b"drop")
+    ends("a transform ends with --idle, and says that its group is new",
+         drain(name, "--hold -z lz4", "sed -e /drop/d -e p"), 0, "created group lines")
+    equal("lines are values, whatever their bytes and their number", values("lines.out"),
+          [b"a", b"a", b"", b"", b"\0\xff\r", b"\0\xff\r"])
+    equal("the offsets are committed", described(name, "committed_offset"), [4])
+    say("retention.hold.groups" in kbroker("topic", "describe", name), "--hold sets the hold")
+    put(name, b"drop")
+    equal("a batch without output is committed, and nothing is said",
+          (drain(name, "", "sed /drop/d").communicate(timeout=60), described(name, "lag_records")),
+          (("", ""), [0]))
+    put(name, b"b")
+    ends("a last line without a newline is named",
+         drain(name, "", 'printf %s "$(cat) $KBROKER_TOPIC $KBROKER_PARTITION $KBROKER_GROUP"'),
+         0, "has no newline")
+    equal("it is a record, and the environment names the input", values("lines.out")[6:],
+          [b"b lines 0 lines"])
+
+
+def large(name):
+    outputs(name)
+    sent = [b"%d" % number + b"." * 20000 for number in range(150)]
+    for value in sent:
+        put(name, value)
+    ends("input and output that exceed a pipe", drain(name, "--batch-bytes 1M", "cat"), 0)
+    say(values("large.out") == sent, "pass unchanged")
+
+
+def batches(name):
+    outputs(name)
+    put(name, *numbered(7))
+    ends("the command runs once for each batch", drain(name, "--batch-records 3", "wc -l"), 0)
+    equal("whose size has a limit", values("batches.out"), [b"3", b"3", b"1"])
+
+
+def records(name):
+    outputs(name)
+    produce(name, *RECORDS)
+    said = ends("JSON passes through cat", drain(name, "-q --format json", "tee /dev/stderr"), 0)
+    equal("with keys, headers, nulls, times and binary data", contents("records.out"),
+          contents(name))
+    equal("it is that of consume", said, kbroker("consume", name, "--json", "-o", "0", "-e", "-q"))
+    produce(name, {"key": "k", "payload": "v"})
+    ends("--json selects it, and the output can be lines",
+         drain(name, "--json --output-format lines", "cat"), 0)
+    equal("then the object is the value", json.loads(values("records.out")[3])["key"], "k")
+
+
+def partitions(name):
+    kbroker("topic", "alter", name, "--partitions", "3")
+    outputs(name, partitions=2)
+    for partition in range(3):
+        put(name, *(b"%d %d" % (partition, n) for n in range(120)), partition=partition)
+    ends("several partitions", drain(name, "", 'sed "s/^/$KBROKER_PARTITION /"'), 0)
+    for partition in range(3):
+        equal(f"partition {partition} has runs of its own, and goes to one partition, in order",
+              [each for each in values("partitions.out", partition % 2)
+               if each.startswith(b"%d" % partition)],
+              [b"%d %d %d" % (partition, partition, n) for n in range(120)])
+
+
+def keys(name):
+    outputs(name, partitions=3)
+    topic("keys.wanted", 3)
+    put(name, *numbered(20))
+    produce("keys.wanted", *({"key": str(n), "payload": str(n)} for n in range(20)))
+    ends("lines can get keys", drain(name, "--output-format json --partitioner murmur2",
+                                     """sed 's/.*/{"key": "&", "payload": "&"}/'"""), 0)
+    equal("which choose the partitions as for a producer", [values("keys.out", p) for p in range(3)],
+          [values("keys.wanted", p) for p in range(3)])
+
+
+def grep(name):
+    outputs(name)
+    put(name, b"hay")
+    ends("grep without a match names the option", start(name, "DEAD", "grep", "needle"), 1,
+         "--success 1")
+    ends("also in a script", drain(name, "DEAD", "grep needle"), 1, "--success 1")
+    put(name, b"needle", b"straw")
+    ends("with that option it continues",
+         drain(name, "--success 3,1 --batch-records 1", "grep needle"), 0)
+    equal("and only the match is stored", (values("grep.out"), values("grep.dead")),
+          ([b"needle"], []))
+
+
+def refusals(name):
+    outputs(name)
+    for words, status, cause in (
+            ("refusals refusals -G g cat", 2, "cycle"),
+            ("refusals refusals.out -G g --dead-letters refusals cat", 2, "cycle"),
+            ("refusals refusals.out -G g --dead-letters refusals.out cat", 2, "is the output"),
+            ("refusals refusals.out cat", 2, "--group is missing"),
+            ("refusals refusals.out -G g --timeout 30 cat", 2, "needs a unit"),
+            ("refusals refusals.out -G g --success 256 cat", 2, "--success"),
+            ("refusals refusals.out -G g --partitioner crc32 cat", 2, "lines have no keys"),
+            ("refusals missing -G g cat", 1, "kbroker topic create missing"),
+            ("refusals __consumer_offsets -G g cat", 1, "only the broker writes"),
+            ("refusals refusals.out -G g no-such-program", 127, "cannot run no-such-program")):
+        done = subprocess.run(["kbroker", "transform", *words.split()], capture_output=True,
+                              text=True, timeout=60, check=False)
+        say(done.returncode == status and cause in done.stderr, f"{words} is refused", done.stderr)
+    equal("topics and commands are completed",
+          [kbroker("completion", "words", "--", "transform", *words).split()
+           for words in (["refusals.o"], ["a", "refusals.d"], ["a", "b", ""])],
+          [["refusals.out"], ["refusals.dead"], [":command"]])
+
+
+run_parts(lines, large, batches, records, partitions, keys, grep, refusals)

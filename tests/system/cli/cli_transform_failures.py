@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""How "kbroker transform" finds bad records, and tells them from a broken command."""
+import re
+import shlex
+import time
+
+from device_lib import DIR, kbroker
+from queue_lib import numbered, put, run_parts
+from tap import equal, say
+from transform_lib import described, drain, outputs, produce, shell, stored, values
+from waits import wait_for
+from work_lib import ends, says
+
+PICKY = "exec sed /bad/q3"
+
+
+def stops(name):
+    kbroker("topic", "alter", name, "--partitions", "2")
+    outputs(name, partitions=2)
+    put(name, *numbered(13), b"bad", b"after")
+    put(name, *numbered(5), partition=1)
+    said = ends("a bad record is named", drain(name, "", PICKY), 65,
+                "record stops/0/13: the command ended with status 3", "--dead-letters")
+    equal("the records before it are committed, and no partial output",
+          (values("stops.out"), described(name, "committed_offset")[0]), (numbered(13), 13))
+    show, skip = (shlex.split(each) for each in re.findall("'kbroker ([^']*)'", said))
+    equal("the message says how to see it", kbroker(*show), "bad\n")
+    kbroker(*skip)
+    ends("and how to skip it", drain(name, "", PICKY), 0)
+    equal("the other records appear once", [values("stops.out", p) for p in range(2)],
+          [numbered(13) + [b"after"], numbered(5)])
+
+
+def letters(name):
+    outputs(name)
+    produce(name, {"key": "k", "payload": "bad", "headers": ["h", "1"], "ts": 5},
+            *({"payload": each} for each in ("bad 2", "good", "two\nlines", None, "last")))
+    ends("with dead letters it continues", drain(name, "DEAD", PICKY), 0,
+         "letters/0/0 is now a dead letter", "contains a newline", "is null", "--format json")
+    equal("no record is split or lost", (values("letters.out"), values("letters.dead")),
+          ([b"good", b"last"], [b"bad", b"bad 2", b"two\nlines", None]))
+    letter = stored("letters.dead")[0]
+    equal("a letter keeps key and headers, and names its origin",
+          (letter["key"], [b"=".join(each).decode().replace("__dlq.errors", "")
+                           for each in letter["headers"]]),
+          (b"k", ["h=1", ".topic=letters", ".partition=0", ".offset=0", ".group=letters",
+                  ".message=the command ended with status 3", ".timestamp=5"]))
+    say(letter["timestamp"] > (time.time() - 600) * 1000, "it has the current time")
+    put(name, b"bad alone")
+    ends("a new transform compares a lone record with earlier ones", drain(name, "DEAD", PICKY), 0,
+         "letters/0/6 is now")
+    kbroker("topic", "alter", "letters.dead", "--config", "max.message.bytes=1024")
+    put(name, b"bad" * 1000)
+    ends("it stops at a letter that the topic refuses", drain(name, "DEAD", PICKY), 65,
+         "letters/0/7", "cannot be a dead letter", "max.message.bytes")
+
+
+def causes(name):
+    outputs(name, "max.message.bytes=1024")
+    cases = (("sleep 600", "timed out after 1.0 s"), ("kill -9 $$", "killed by signal 9"),
+             ("printf %01000d 0", "does not accept a record of 1000 bytes"))
+    for action, cause in cases:
+        put(name, b"good", b"bad")
+        script = f"while read -r l; do if [ $l = bad ]; then {action}; fi; echo ${{l#bad}}; done"
+        ends(f"the record is found if the command does '{action}'",
+             drain(name, "DEAD --timeout 1s --batch-records 1", script), 0, cause)
+    equal("each is a dead letter", (values("causes.out"), values("causes.dead")),
+          ([b"good"] * len(cases), [b"bad"] * len(cases)))
+
+
+def output(name):
+    outputs(name, "cleanup.policy=compact", "message.timestamp.before.max.ms=3600000")
+    put(name, b'{"key":"a","payload":"1"}', b'{"payload":"2"}', b'{"key":"a","payload":"3","ts":5}',
+        b'{"key":', b'{"total":1}', b'{"key":"b","payload":null}')
+    ends("output that is invalid or refused is traced to its input",
+         drain(name, "DEAD --output-format json", "cat"), 0, "without a key", "old timestamp",
+         "line 1 of the command's output", 'has no "total"')
+    equal("and the rest is stored", (values("output.out"), len(values("output.dead"))),
+          ([b"1", None], 4))
+
+
+def passing(name):
+    outputs(name)
+    put(name, *numbered(4))
+    ends("a failure that does not repeat blames no record",
+         drain(name, "DEAD", f"cat; ! mkdir {DIR}/once 2>/dev/null"), 0, "succeeded when it ran")
+    put(name, b"alone")
+    ends("nor does a kill with a single record",
+         drain(name, "DEAD", f"cat; ! mkdir {DIR}/killed 2>/dev/null || kill $$"), 0, "signal 15")
+    put(name, b"x", b"y")
+    ends("nor input that is left unread", drain(name, "DEAD", "read -r l; echo $l"), 0,
+         "without reading all")
+    equal("each record appears once", (values("passing.out"), values("passing.dead")),
+          (numbered(4) + [b"alone", b"x", b"y"], []))
+
+
+def broken(name):
+    outputs(name)
+    put(name, b"a")
+    for options, script, cause in (("", "cat; exit 3", "status 3"),
+                                   ("DEAD", "cat; exit 3", "status 3"),
+                                   ("DEAD", "true", "without reading all")):
+        ends(f"'{script}' with '{options}' stops", drain(name, options, script), 1,
+             "every record fails", cause)
+        put(name, b"more")
+    equal("nothing has moved", (values("broken.out"), values("broken.dead")), ([], []))
+
+
+def breaks(name):
+    outputs(name)
+    transform = shell(name, "DEAD", f"[ ! -e {DIR}/down ] && cat")
+    put(name, b"a")
+    wait_for(lambda: values("breaks.out"))
+    with open(f"{DIR}/down", "w", encoding="ascii"):
+        put(name, b"b")
+    ends("a command that breaks later stops the transform", transform, 1, "every record fails")
+    equal("without a dead letter", values("breaks.dead"), [])
+
+
+def trickles(name):
+    outputs(name)
+    transform = shell(name, "DEAD", PICKY)
+    put(name, b"bad")
+    say(says(transform, "is now a dead letter"), "the only record of a topic can be a dead letter")
+    put(name, b"bad")
+    ends("but not the second one, too", transform, 1, "every record fails")
+    ends("nor after a restart", shell(name, "DEAD", PICKY), 1, "every record fails")
+    put(name, b"good")
+    ends("until a good one follows", drain(name, "DEAD", PICKY), 0)
+    produce(name, {"payload": "good"}, *[{"payload": None}] * 120)
+    ends("an endless row of bad records stops it", drain(name, "DEAD", PICKY), 1, "every record")
+    equal("after 100 letters", len(values("trickles.dead")), 102)
+
+
+run_parts(stops, letters, causes, output, passing, broken, breaks, trickles)

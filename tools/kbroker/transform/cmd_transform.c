@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The command line of "kbroker transform", which pipes a topic through a command into another. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "groups/hold.h"
+#include "kernel/hold.h"
+#include "transform/loop.h"
+#include "work/children.h"
+#include "work/loop.h"
+
+static const struct kb_opt transform_opts[] = {
+	{ "group", 'G', "CONSUMER-GROUP", "the group that stores the position (required)" },
+	{ "format", 0, "lines|json",
+	  "pass values as lines (the default), or whole records as in 'consume --json'" },
+	{ "output-format", 0, "lines|json", "the format of the command's output, if it differs" },
+	{ "success", 0, "STATUS", "also accept this exit status, such as 1 for grep; repeatable" },
+	{ "dead-letters", 0, "TOPIC", "write bad records to this topic instead of stopping" },
+	{ "timeout", 0, "TIME", "kill a run of the command after this time (default: 30s)" },
+	KB_OPT_HOLD,
+	{ "partitioner", 0, "murmur2|crc32",
+	  "choose partitions by key (default: keep the input's partition)" },
+	{ "compression", 'z', "none|gzip|snappy|lz4|zstd", "compress the output (default: none)" },
+	{ "batch-records", 0, "N", "the most records in a batch (default: 1000000)" },
+	{ "batch-bytes", 0, "BYTES", "the size at which a batch is full (default: 16M)" },
+	{ "linger", 0, "TIME", "how long a batch waits for more records (default: 5ms)" },
+	{ "idle", 0, "TIME", "exit after being idle for this long" },
+	{ 0 }
+};
+
+static int read_statuses(struct kb_transform_options *options, const char *text)
+{
+	char *list = kb_strdup(text), *rest = list, *word;
+	int64_t status = 0;
+	int ret = KB_OK;
+
+	for (word = strtok_r(list, ", ", &rest) ?: list; word && ret == KB_OK;
+	     word = strtok_r(NULL, ", ", &rest)) {
+		ret = kb_arg_s64("--success", word, 0, ARRAY_SIZE(options->success) - 1, &status);
+		options->success[status] = true;
+	}
+	free(list);
+	return ret;
+}
+
+static int read_success(struct kb_transform_options *options)
+{
+	const char *text;
+	size_t i;
+
+	options->success[0] = true;
+	for (i = 0; (text = kb_opt_nth("success", i)); i++)
+		if (read_statuses(options, text))
+			return KB_USAGE;
+	return KB_OK;
+}
+
+static int read_formats(struct kb_transform_options *options)
+{
+	/* As for "consume", --json also means the records. */
+	const char *format = kb_opt_get("format") ?: kb.json ? "json" : "lines";
+	const char *partitioner = kb_opt_get("partitioner");
+
+	options->json_in = !strcmp(format, "json");
+	options->json_out = !strcmp(kb_opt_get("output-format") ?: format, "json");
+	options->codec = kbroker_codec_find(kb_opt_get("compression") ?: "none");
+	options->partitioner = partitioner ? kbroker_partitioner_find(partitioner) :
+			       KB_SAME_PARTITION;
+	if (partitioner && !options->json_out)
+		return kb_usage("--partitioner needs output in JSON, because lines have no keys");
+	return KB_OK;
+}
+
+static int read_limits(struct kb_transform_options *options)
+{
+	return kb_opt_s64("batch-records", 1, INT32_MAX, &options->batch_records) ?:
+	       kb_opt_size("batch-bytes", 1, 256 << 20, &options->batch_bytes) ?:
+	       kb_arg_span("--linger", kb_opt_get("linger"), 0, INT32_MAX, &options->linger_ms) ?:
+	       kb_arg_span("--timeout", kb_opt_get("timeout"), 1, INT32_MAX, &options->timeout_ms) ?:
+	       kb_arg_span("--idle", kb_opt_get("idle"), 1, INT32_MAX, &options->idle_ms);
+}
+
+static int check_names(const struct kb_transform_options *options)
+{
+	const char *dead = options->dead_letters ?: "";
+
+	if (!options->group)
+		return kb_usage("--group is missing: give each transform a name of its own, and all of its copies the same one");
+	if (!*options->group || strlen(options->group) > KBROKER_GROUP_NAME_MAX)
+		return kb_usage("--group: the name must have 1 to %d bytes", KBROKER_GROUP_NAME_MAX);
+	if (kb_check_topic(options->input) || kb_check_topic(options->output))
+		return KB_USAGE;
+	if (!strcmp(options->input, options->output) || !strcmp(options->input, dead))
+		return kb_usage("topic %s is both read and written: in this cycle, the transform would read its own records for ever",
+				options->input);
+	if (!strcmp(options->output, dead))
+		return kb_usage("--dead-letters: topic %s is the output; use another topic", dead);
+	return kb_hold_check_join(options->group);
+}
+
+static int cmd_transform(int argc, char **argv)
+{
+	struct kb_transform_options options = {
+		.input = argv[0],
+		.output = argv[1],
+		.dead_letters = kb_opt_get("dead-letters"),
+		.group = kb_opt_get("group"),
+		.argv = argv + 2,
+		.hold = kb_opt_has("hold"),
+		.batch_records = 1000000,
+		.batch_bytes = 16 << 20,
+		.linger_ms = 5,
+		.timeout_ms = 30000,
+	};
+	struct kb_circuit circuit;
+	int ret, err;
+
+	(void)argc;
+	ret = read_formats(&options) ?: read_success(&options) ?: read_limits(&options) ?:
+	      check_names(&options);
+	if (ret != KB_OK)
+		return ret;
+	ret = kb_circuit_init(&circuit, &options);
+	err = ret == KB_OK ? kb_program_check(options.argv[0]) : 0;
+	if (err)
+		ret = kb_work_cannot_run(options.argv[0], err);
+	if (ret == KB_OK && options.hold)
+		ret = kb_hold_add(options.input, options.group);
+	ret = ret ?: kb_transform_run(&circuit);
+	kb_circuit_release(&circuit);
+	return ret;
+}
+
+const struct kb_cmd kb_cmds_transform[] = {
+	{ NULL, "INPUT-TOPIC OUTPUT-TOPIC COMMAND [ARGUMENT...]",
+	  "pipe batches of records through a command, which may run again and must keep no state",
+	  transform_opts, cmd_transform, true },
+	{ 0 }
+};

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Dead letters; see dead.h. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "codec/dead_letter.h"
+#include "transform/dead.h"
+
+static void add_text(struct kb_spool *headers, const char *name, const char *text)
+{
+	const struct kbroker_message_header header = { name, strlen(name), text, strlen(text) };
+	size_t len = (size_t)kbroker_header_encode(NULL, 0, &header);
+
+	kbroker_header_encode(kb_spool_reserve(headers, len), len, &header);
+	headers->len += len;
+}
+
+static void add_number(struct kb_spool *headers, const char *name, int64_t number)
+{
+	char text[24];
+
+	snprintf(text, sizeof(text), "%" PRId64, number);
+	add_text(headers, name, text);
+}
+
+static void add_note(struct kb_dead *dead, const char *topic, const struct kbroker_message *record,
+		     const struct kb_fault *cause)
+{
+	char *note = kb_asprintf("record %s/%" PRId32 "/%" PRId64 " is now a dead letter in topic %s: %s%s%s",
+				 topic, record->partition, record->offset, dead->outbox.dev.topic,
+				 cause->why, *cause->hint ? "; " : "", cause->hint);
+
+	kb_spool_add(&dead->notes, note, strlen(note) + 1);
+	free(note);
+}
+
+bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
+		 const struct kbroker_message *record, const struct kb_fault *cause,
+		 struct kb_fault *refusal)
+{
+	struct kbroker_message letter = *record;
+	struct kb_spool headers = { 0 };
+	bool good;
+
+	kb_spool_add(&headers, record->headers, record->headers_len);
+	add_text(&headers, KBR_DEAD_LETTER_HEADER "topic", options->input);
+	add_number(&headers, KBR_DEAD_LETTER_HEADER "partition", record->partition);
+	add_number(&headers, KBR_DEAD_LETTER_HEADER "offset", record->offset);
+	add_text(&headers, KBR_DEAD_LETTER_HEADER "group", options->group);
+	add_text(&headers, KBR_DEAD_LETTER_HEADER "message", cause->why);
+	add_number(&headers, KBR_DEAD_LETTER_HEADER "timestamp", record->timestamp);
+	letter.headers_count += 6;
+	letter.headers = headers.bytes;
+	letter.headers_len = headers.len;
+	/* With the record's own timestamp, retention might delete the letter immediately. */
+	letter.timestamp = KBROKER_TIME_NOW;
+	good = kb_outbox_add(&dead->outbox, &letter, refusal);
+	if (good)
+		add_note(dead, options->input, record, cause);
+	free(headers.bytes);
+	return good;
+}
+
+void kb_dead_finish(struct kb_dead *dead, bool committed)
+{
+	size_t at;
+
+	for (at = 0; committed && at < dead->notes.len; at += strlen(dead->notes.bytes + at) + 1)
+		kb_warn("%s", dead->notes.bytes + at);
+	free(dead->notes.bytes);
+	dead->notes = (struct kb_spool){ 0 };
+	kb_pile_free(&dead->outbox.held);
+}

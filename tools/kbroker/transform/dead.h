@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The dead letters of "kbroker transform", whose headers are named like those of a queue's. */
+#ifndef KBROKER_TOOL_TRANSFORM_DEAD_H
+#define KBROKER_TOOL_TRANSFORM_DEAD_H
+
+#include "transform/options.h"
+#include "transform/outbox.h"
+
+/**
+ * struct kb_dead - the dead letters of a batch
+ * @outbox: their topic
+ * @notes: a warning for each, with its terminating zero, which waits for the commit
+ */
+struct kb_dead {
+	struct kb_outbox outbox;
+	struct kb_spool notes;
+};
+
+/* Adds the letter for @record, which failed with @cause. Otherwise it sets @refusal, and is false. */
+bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
+		 const struct kbroker_message *record, const struct kb_fault *cause,
+		 struct kb_fault *refusal);
+/* Forgets the letters of the batch, and warns of each if it was @committed. */
+void kb_dead_finish(struct kb_dead *dead, bool committed);
+
+#endif /* KBROKER_TOOL_TRANSFORM_DEAD_H */

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The reason why some records have no output. */
+#ifndef KBROKER_TOOL_TRANSFORM_FAULT_H
+#define KBROKER_TOOL_TRANSFORM_FAULT_H
+
+#include "kbroker.h"
+
+/**
+ * enum kb_fault_kind - what has happened; the kinds after KB_FAULT_TOPIC are not due to records
+ * @KB_FAULT_NONE: the command has succeeded, and its output is valid
+ * @KB_FAULT_STATUS: it has ended with a status that is no success
+ * @KB_FAULT_SIGNAL: a signal has killed it
+ * @KB_FAULT_TIMEOUT: it has taken too long
+ * @KB_FAULT_FLOOD: it has written too much
+ * @KB_FAULT_UNREAD: it has not read all of its input
+ * @KB_FAULT_INPUT: a record cannot be given to it
+ * @KB_FAULT_OUTPUT: its output is not valid JSON of records
+ * @KB_FAULT_TOPIC: the topic does not accept its output
+ * @KB_FAULT_HALT: the transform got a signal, or its transaction can no longer commit
+ * @KB_FAULT_START: the command could not be started
+ */
+enum kb_fault_kind {
+	KB_FAULT_NONE,
+	KB_FAULT_STATUS,
+	KB_FAULT_SIGNAL,
+	KB_FAULT_TIMEOUT,
+	KB_FAULT_FLOOD,
+	KB_FAULT_UNREAD,
+	KB_FAULT_INPUT,
+	KB_FAULT_OUTPUT,
+	KB_FAULT_TOPIC,
+	KB_FAULT_HALT,
+	KB_FAULT_START,
+};
+
+/**
+ * struct kb_fault - the result of a run
+ * @kind: what has happened
+ * @number: the status of KB_FAULT_STATUS, or the errno of KB_FAULT_START
+ * @why: the cause, as a clause
+ * @hint: a remedy, or ""
+ */
+struct kb_fault {
+	enum kb_fault_kind kind;
+	int number;
+	char why[640];
+	char hint[400];
+};
+
+/* Sets @fault, without a hint. Returns false, for a caller that returns whether it succeeded. */
+bool kb_fault_set(struct kb_fault *fault, enum kb_fault_kind kind, const char *fmt, ...)
+	kb_printf(3, 4);
+/* Adds the hint, and returns false. */
+bool kb_fault_hint(struct kb_fault *fault, const char *fmt, ...) kb_printf(2, 3);
+
+static inline bool kb_fault_ends_batch(const struct kb_fault *fault)
+{
+	return fault->kind > KB_FAULT_TOPIC;
+}
+
+#endif /* KBROKER_TOOL_TRANSFORM_FAULT_H */

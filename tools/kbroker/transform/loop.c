@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * The loop of "kbroker transform"; see loop.h.
+ *
+ * An idle transform has no transaction, so it holds back neither partitions nor readers. The first
+ * record of a batch is read outside of the transaction. That is safe because the member either
+ * joins a transaction or is closed before it reads again.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include <kbroker/error.h>
+
+#include "cli/first_error.h"
+#include "groups/groups.h"
+#include "groups/hold.h"
+#include "kernel/objects.h"
+#include "lib/comeback.h"
+#include "lib/member.h"
+#include "transform/loop.h"
+#include "transform/sift.h"
+#include "work/loop.h"
+
+/* The first batch is small, because the speed of the command is not known yet. */
+#define FIRST_RECORDS	100
+/* The pause before the devices are opened again doubles with each failure. */
+#define PAUSE_MS_MIN	100
+#define PAUSE_MS_MAX	3200
+/* After --idle, the transform asks this often whether records are still due. */
+#define RECHECK_MS	100
+/* An empty batch keeps its memory up to this multiple of --batch-bytes. */
+#define KEPT_BATCHES	4
+
+/**
+ * struct transform - the state of the loop
+ * @options: the command line
+ * @circuit: the devices
+ * @intake: the batch
+ * @sift: the command
+ * @opened: the devices have been open
+ * @restoring: the restore of the input is unfinished
+ * @trouble: the last failure that was reported since a commit, or NULL
+ * @pause_ms: the time to wait before the next open
+ * @ended: the transform exits
+ * @status: its exit status
+ */
+struct transform {
+	const struct kb_transform_options *options;
+	struct kb_circuit *circuit;
+	struct kb_intake intake;
+	struct kb_sift sift;
+	bool opened;
+	bool restoring;
+	char *trouble;
+	int pause_ms;
+	bool ended;
+	int status;
+};
+
+static void finish(struct transform *t, int status)
+{
+	t->ended = true;
+	t->status = status;
+}
+
+/* ---- failures ---- */
+
+static bool is_gone(const struct kb_topic_dev *dev)
+{
+	return dev->dir && access(dev->dir, F_OK);
+}
+
+/* Returns whether a topic is missing, and says so once. */
+static bool lacks_topic(struct kb_circuit *circuit)
+{
+	struct kb_topic_dev *devs[] = {
+		&circuit->input, &circuit->output.dev, &circuit->dead.outbox.dev
+	};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(devs); i++) {
+		kb_topic_tell_away(devs[i], is_gone(devs[i]));
+		if (devs[i]->away)
+			return true;
+	}
+	return false;
+}
+
+/* Closes the devices, which are opened again after a pause. A failure that lasts is told once. */
+static void retry(struct transform *t, const char *what, const char *cause)
+{
+	char *text = kb_asprintf("%s%s%s", what, cause ? ": " : "", cause ?: "");
+
+	kb_circuit_close(t->circuit);
+	if (!kb_interrupted() && !lacks_topic(t->circuit) && strcmp(t->trouble ?: "", text))
+		kb_warn("%s; trying again", text);
+	free(t->trouble);
+	t->trouble = text;
+	t->pause_ms = MIN(MAX(2 * t->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+}
+
+static const char *cause_of(int err)
+{
+	return err == -ECANCELED ? "the transaction was aborted" : kbroker_strerror(err);
+}
+
+static bool is_unreadable(int err)
+{
+	return err == -EBADMSG || err == -EFBIG || err == -EOPNOTSUPP;
+}
+
+static void read_failed(struct transform *t, int err)
+{
+	if (is_unreadable(err))
+		finish(t, kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
+				  "cannot read the next record of topic %s: %s", t->options->input,
+				  kbroker_strerror(err)));
+	else
+		retry(t, "cannot read a batch", cause_of(err));
+}
+
+static bool is_refusal(int err)
+{
+	return err == -EMSGSIZE || err == -ENOKEY || err == -ETIME || err == -EBADMSG ||
+	       err == -EINVAL || err == -EROFS;
+}
+
+static void commit_failed(struct transform *t, int err)
+{
+	struct kb_outbox *refuser = t->circuit->refuser;
+	char *what;
+
+	if (refuser && is_refusal(err) && !kb_outbox_review(refuser, -err)) {
+		finish(t, kb_fail_errno(-err, "cannot produce to topic %s", refuser->dev.topic));
+		return;
+	}
+	/* Under a quota, a large batch can outlast its transaction. */
+	t->sift.limit = howmany(t->intake.records, 2);
+	what = refuser ? kb_asprintf("cannot produce to topic %s", refuser->dev.topic) : NULL;
+	retry(t, what ?: "cannot commit a batch", cause_of(err));
+	free(what);
+}
+
+static void start_failed(struct transform *t, int err)
+{
+	if (err == EAGAIN || err == ENOMEM || err == ENFILE || err == ETXTBSY)
+		retry(t, "cannot start the command", strerror(err));
+	else
+		finish(t, kb_work_cannot_run(t->options->argv[0], err));
+}
+
+/* ---- opening ---- */
+
+/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
+static bool is_new_group(const char *group)
+{
+	struct kb_groups groups;
+	struct kb_nl nl;
+	int err;
+
+	if (kb_nl_connect(&nl))
+		return false;
+	err = kb_groups_load(&nl, group, false, &groups);
+	kb_groups_free(&groups);
+	kb_nl_close(&nl);
+	return err == -ENOENT;
+}
+
+static bool has_append_time(const char *topic)
+{
+	struct kb_nl nl;
+	char *type;
+	bool has;
+
+	if (kb_nl_connect(&nl))
+		return false;
+	type = kb_config_value(&nl, topic, "message.timestamp.type");
+	has = type && !strcmp(type, "LogAppendTime");
+	free(type);
+	kb_nl_close(&nl);
+	return has;
+}
+
+/* The group's offsets are restored last, so an earlier start would repeat all output. */
+static bool awaits_restore(struct transform *t)
+{
+	bool told = t->restoring;
+
+	t->restoring = kb_work_is_restoring(t->options->input, told);
+	if (t->restoring && !told)
+		kb_warn("waiting for topic %s: its restore is unfinished", t->options->input);
+	return t->restoring;
+}
+
+/* Whether @err only says that a leader or a coordinator is away */
+static bool is_absence(int err)
+{
+	return err == EAGAIN || err == EHOSTDOWN || err == EHOSTUNREACH || err == EREMOTE ||
+	       err == ETIMEDOUT || err == ENOLINK || err == ENODEV || err == ECANCELED;
+}
+
+/* Later refusals are not final: a broker that starts may not know its cluster's state yet. */
+static void open_failed(struct transform *t)
+{
+	int err = kb_first_errno();
+
+	if (t->opened || is_absence(err) || kb_interrupted()) {
+		retry(t, kb_first_error(), NULL);
+		return;
+	}
+	finish(t, kb_fail(err, NULL, "%s", kb_first_error()));
+}
+
+static void open_circuit(struct transform *t)
+{
+	const struct kb_transform_options *options = t->options;
+	bool is_new;
+	int ret;
+
+	kb_poll(NULL, 0, t->pause_ms);
+	if (kb_interrupted() || lacks_topic(t->circuit) || awaits_restore(t)) {
+		t->pause_ms = KBL_COMEBACK_MS;
+		return;
+	}
+	is_new = is_new_group(options->group);
+	kb_errors_mute(true);
+	ret = kb_circuit_open(t->circuit);
+	kb_errors_mute(false);
+	if (ret != KB_OK) {
+		open_failed(t);
+		return;
+	}
+	/* A topic that was created again has no hold. Its records are read even if that fails. */
+	if (options->hold && t->opened)
+		kb_hold_add(options->input, options->group);
+	if (is_new)
+		kb_remark("created group %s, which begins with the oldest record of topic %s",
+			  options->group, options->input);
+	t->sift.apply.append_time = options->json_in && has_append_time(options->input);
+	t->opened = true;
+}
+
+/* ---- batches ---- */
+
+/* Adds a record to the batch, waiting for it @until then. Returns 1, 0 or a negative errno. */
+static int take(struct transform *t, int64_t until)
+{
+	struct kbroker_member *member = t->circuit->member;
+	struct kbroker_message message;
+	struct pollfd ready;
+	int64_t left;
+	int ret;
+
+	while ((ret = kbroker_member_poll(member, &message, 0)) <= 0) {
+		if (ret == -EPIPE)
+			kb_warn("retention has deleted records of topic %s before group %s read them%s",
+				t->options->input, t->options->group,
+				t->options->hold ? "" : "; --hold makes it wait for the group");
+		else if (ret && ret != -EINTR)
+			return ret;
+		left = until - kb_mono_ms();
+		if (kb_interrupted() || (!ret && left <= 0))
+			return 0;
+		ready = (struct pollfd){ kbroker_member_fd(member), POLLIN };
+		if (!ret)
+			kb_poll(&ready, 1, (int)MIN(left, INT32_MAX));
+	}
+	kb_intake_add(&t->intake, &message);
+	return 1;
+}
+
+/* A topic also looks empty while a leader changes, so the broker is asked whether it is. */
+static int check_idle(struct transform *t)
+{
+	char why[KBROKER_WHY_MAX];
+	int state = kbroker_member_state(t->circuit->member, why, sizeof(why));
+
+	if (state == KBROKER_STATE_IDLE)
+		finish(t, KB_OK);
+	else if (state == KBROKER_STATE_STUCK)
+		finish(t, kb_fail(EAGAIN, NULL, "cannot read the rest of topic %s: %s",
+				  t->options->input, why));
+	return MIN(state, 0);
+}
+
+/* Waits for the first record of a batch. Returns 1, 0 if the transform ends, or a negative errno. */
+static int take_first(struct transform *t)
+{
+	int64_t until = t->options->idle_ms ? kb_mono_ms() + t->options->idle_ms : KB_NEVER;
+	int ret = 0;
+
+	for (; !ret && !t->ended && !kb_interrupted(); until = kb_mono_ms() + RECHECK_MS) {
+		ret = take(t, until);
+		if (!ret && !kb_interrupted())
+			ret = check_idle(t);
+	}
+	return ret;
+}
+
+/* Returns 0 or a negative errno. A record that cannot be read is left for the next batch. */
+static int take_rest(struct transform *t, int64_t until)
+{
+	const size_t bytes_max = (size_t)t->options->batch_bytes;
+	int ret = 1;
+
+	while (ret > 0 && t->intake.records < t->sift.limit && t->intake.bytes < bytes_max)
+		ret = take(t, until);
+	return ret > 0 || is_unreadable(ret) ? 0 : ret;
+}
+
+static bool collect(struct transform *t)
+{
+	int64_t until;
+	int ret;
+
+	kb_intake_clear(&t->intake, KEPT_BATCHES * (size_t)t->options->batch_bytes);
+	ret = take_first(t);
+	if (ret > 0) {
+		until = kb_mono_ms() + t->options->linger_ms;
+		ret = kb_circuit_begin(t->circuit);
+		if (ret) {
+			retry(t, "cannot begin a transaction", cause_of(ret));
+			return false;
+		}
+		ret = take_rest(t, until);
+	}
+	if (ret)
+		read_failed(t, ret);
+	return !ret && t->intake.records && !kb_interrupted();
+}
+
+static void note_commit(struct transform *t)
+{
+	if (t->trouble)
+		kb_remark("batches are committed again");
+	free(t->trouble);
+	t->trouble = NULL;
+	t->pause_ms = 0;
+}
+
+static void process(struct transform *t)
+{
+	const struct kb_fault *fault = &t->sift.fault;
+	enum kb_sift_end end;
+	int err = 0;
+
+	t->sift.apply.runner.transaction = t->circuit->transaction;
+	end = kb_sift_run(&t->sift, &t->intake);
+	/* The lanes are finished in order, so the first one shows whether any record is. */
+	if (t->intake.lanes[0].done) {
+		err = kb_circuit_commit(t->circuit, &t->intake);
+		if (!err)
+			note_commit(t);
+	}
+	if (err)
+		commit_failed(t, err);
+	else if (end >= KB_SIFT_BAD)
+		finish(t, kb_sift_report(&t->sift, end));
+	else if (end == KB_SIFT_STALE)
+		kb_circuit_close(t->circuit);
+	else if (end == KB_SIFT_HALT && fault->kind == KB_FAULT_START)
+		start_failed(t, fault->number);
+	else if (end == KB_SIFT_HALT)
+		retry(t, "cannot finish a batch", fault->why);
+}
+
+int kb_transform_run(struct kb_circuit *circuit)
+{
+	const struct kb_transform_options *options = circuit->options;
+	struct transform t = {
+		.options = options,
+		.circuit = circuit,
+		.sift = {
+			.apply.outbox = &circuit->output,
+			.dead = options->dead_letters ? &circuit->dead : NULL,
+			.limit = (size_t)MIN(FIRST_RECORDS, options->batch_records),
+		},
+	};
+
+	setenv("KBROKER_TOPIC", options->input, 1);
+	setenv("KBROKER_GROUP", options->group, 1);
+	if (kb_runner_init(&t.sift.apply.runner, options))
+		finish(&t, KB_REFUSED);
+	kb_signals_catch();
+	while (!t.ended && !kb_interrupted()) {
+		if (!circuit->member)
+			open_circuit(&t);
+		else if (collect(&t))
+			process(&t);
+	}
+	kb_circuit_close(circuit);
+	kb_runner_release(&t.sift.apply.runner);
+	kb_pile_free(&t.sift.proof.sample);
+	kb_intake_clear(&t.intake, 0);
+	free(t.trouble);
+	return t.status;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The command line of "kbroker transform". */
+#ifndef KBROKER_TOOL_TRANSFORM_OPTIONS_H
+#define KBROKER_TOOL_TRANSFORM_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The value of &kb_transform_options.partitioner without --partitioner */
+#define KB_SAME_PARTITION	(-1)
+
+/**
+ * struct kb_transform_options - what the user has asked for
+ * @input: the topic that is read
+ * @output: the topic that is written
+ * @dead_letters: the topic for bad records, or NULL
+ * @group: the consumer group
+ * @argv: the command
+ * @json_in: the command reads records as JSON, not values as lines
+ * @json_out: the same for its output
+ * @success: which exit statuses mean success
+ * @partitioner: enum kbroker_partitioner, or KB_SAME_PARTITION
+ * @codec: enum kbroker_codec
+ * @hold: retention is to wait for the group
+ * @batch_records: the most records of a batch
+ * @batch_bytes: the size at which a batch is full
+ * @linger_ms: how long the first record of a batch waits for more
+ * @timeout_ms: how long one run of the command may take
+ * @idle_ms: --idle, or 0
+ */
+struct kb_transform_options {
+	const char *input;
+	const char *output;
+	const char *dead_letters;
+	const char *group;
+	char **argv;
+	bool json_in;
+	bool json_out;
+	bool success[256];
+	int partitioner;
+	int codec;
+	bool hold;
+	int64_t batch_records;
+	int64_t batch_bytes;
+	int64_t linger_ms;
+	int64_t timeout_ms;
+	int64_t idle_ms;
+};
+
+#endif /* KBROKER_TOOL_TRANSFORM_OPTIONS_H */

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* A topic that is written, and its waiting records; see outbox.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/limits.h"
+#include "codec/batch.h"
+#include "kernel/objects.h"
+#include "lib/lib.h"
+#include "transform/options.h"
+#include "transform/outbox.h"
+
+/* The records are flushed as soon as all were sent, so a batch can wait until it is full. */
+#define LINGER_MS	1000
+/* More than a batch with one line needs besides that line */
+#define FRAME_BYTES	128
+
+/* ---- opening ---- */
+
+static bool config_has(struct kb_nl *nl, const char *topic, const char *name, const char *word,
+		       bool unknown)
+{
+	char *value = kb_config_value(nl, topic, name);
+	bool has = value ? !!strstr(value, word) : unknown;
+
+	free(value);
+	return has;
+}
+
+/* Outside of the broker's network namespace, the configs are not known. */
+static void load_configs(const char *topic, struct kb_topic_rules *rules)
+{
+	struct kb_nl nl;
+
+	rules->before_ms = INT64_MAX;
+	rules->after_ms = INT64_MAX;
+	if (kb_nl_connect(&nl))
+		return;
+	rules->needs_key = config_has(&nl, topic, "cleanup.policy", "compact", rules->needs_key);
+	if (config_has(&nl, topic, "message.timestamp.type", "CreateTime", false)) {
+		rules->before_ms = kb_config_integer(&nl, topic, "message.timestamp.before.max.ms",
+						     INT64_MAX);
+		rules->after_ms = kb_config_integer(&nl, topic, "message.timestamp.after.max.ms",
+						    INT64_MAX);
+	}
+	kb_nl_close(&nl);
+}
+
+static int load_rules(struct kb_outbox *outbox)
+{
+	struct kbroker_info info;
+	int fd, ret = kb_partition_open(&outbox->dev, -1, O_WRONLY, &fd);
+
+	if (ret != KB_OK)
+		return ret;
+	ret = kb_device_info(&outbox->dev, fd, &info);
+	close(fd);
+	if (ret != KB_OK)
+		return ret;
+	outbox->rules.bytes_max = MIN(info.batch_bytes_max, KBR_BATCH_BYTES_MAX);
+	load_configs(outbox->dev.topic, &outbox->rules);
+	return KB_OK;
+}
+
+int kb_outbox_open(struct kb_outbox *outbox)
+{
+	struct kbroker_producer_config config = KBROKER_PRODUCER_CONFIG_INIT;
+	char *root;
+	int err;
+
+	if (load_rules(outbox))
+		return KB_REFUSED;
+	root = kb_device_root();
+	config.mount = root;
+	config.codec = outbox->codec;
+	config.linger_ms = LINGER_MS;
+	err = kbroker_producer_open(&outbox->producer, outbox->dev.topic, &config);
+	free(root);
+	return err ? kb_fail_errno(-err, "cannot produce to topic %s", outbox->dev.topic) : KB_OK;
+}
+
+void kb_outbox_close(struct kb_outbox *outbox)
+{
+	kbroker_producer_close(outbox->producer);
+	outbox->producer = NULL;
+	kb_pile_free(&outbox->held);
+}
+
+bool kb_outbox_review(struct kb_outbox *outbox, int refusal)
+{
+	const struct kb_topic_rules old = outbox->rules, *now = &outbox->rules;
+
+	if (load_rules(outbox))
+		return true;
+	outbox->rules.needs_key |= refusal == ENOKEY;
+	return old.bytes_max != now->bytes_max || old.needs_key != now->needs_key ||
+	       old.before_ms != now->before_ms || old.after_ms != now->after_ms;
+}
+
+/* ---- adding ---- */
+
+static bool refuse(const struct kb_outbox *outbox, const char *what, const char *config,
+		   struct kb_fault *fault)
+{
+	const char *topic = outbox->dev.topic;
+
+	kb_fault_set(fault, KB_FAULT_TOPIC, "topic %s does not accept %s", topic, what);
+	if (config)
+		kb_fault_hint(fault, "'kbroker topic alter %s --config %s=N' changes the limit",
+			      topic, config);
+	return false;
+}
+
+static bool check_size(const struct kb_outbox *outbox, const struct kbroker_message *message,
+		       struct kb_fault *fault)
+{
+	struct kbr_record rec = { 0 };
+	char what[64];
+
+	if (kbl_message_to_record(message, &rec) &&
+	    KBR_BATCH_HEADER_LEN + kbr_record_size(&rec, 0, 0) <= outbox->rules.bytes_max)
+		return true;
+	snprintf(what, sizeof(what), "a record of %zu bytes",
+		 message->key_len + message->value_len + message->headers_len);
+	return refuse(outbox, what, "max.message.bytes", fault);
+}
+
+static bool check_time(const struct kb_outbox *outbox, int64_t time, struct kb_fault *fault)
+{
+	int64_t age = time < 0 ? 0 : kb_now_ms() - time;
+
+	if (age > outbox->rules.before_ms)
+		return refuse(outbox, "such an old timestamp", "message.timestamp.before.max.ms",
+			      fault);
+	if (-age > outbox->rules.after_ms)
+		return refuse(outbox, "a timestamp so far in the future",
+			      "message.timestamp.after.max.ms", fault);
+	return true;
+}
+
+/* This skips ahead by the longest line that certainly fits. */
+static bool check_lines(const struct kb_outbox *outbox, const char *text, const char *end,
+			struct kb_fault *fault)
+{
+	size_t fits = MAX(outbox->rules.bytes_max, FRAME_BYTES) - FRAME_BYTES;
+	struct kbroker_message line = KBROKER_MESSAGE_INIT;
+	const char *newline;
+
+	for (; end - text > (ptrdiff_t)fits; text = newline + 1) {
+		newline = memrchr(text, '\n', fits);
+		if (newline)
+			continue;
+		newline = memchr(text, '\n', (size_t)(end - text)) ?: end;
+		line.value = text;
+		line.value_len = (size_t)(newline - text);
+		if (!check_size(outbox, &line, fault))
+			return false;
+	}
+	return true;
+}
+
+bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *message,
+		   struct kb_fault *fault)
+{
+	const char *text = message->value;
+
+	if (outbox->rules.needs_key && !message->key) {
+		refuse(outbox, "a record without a key, because it is compacted", NULL, fault);
+		if (outbox->lines)
+			kb_fault_hint(fault, "lines have no keys, but '--format json' keeps them");
+		return false;
+	}
+	if (message->headers_count > KBR_RECORD_HEADERS_MAX)
+		return refuse(outbox, "a record with so many headers", NULL, fault);
+	if (!check_time(outbox, message->timestamp, fault) ||
+	    !(outbox->lines ? check_lines(outbox, text, text + message->value_len, fault) :
+			      check_size(outbox, message, fault)))
+		return false;
+	kb_pile_add(&outbox->held, message);
+	return true;
+}
+
+/* ---- writing ---- */
+
+/* The number stays the same for a transaction, so that no partition's records are divided. */
+static void count_partitions(struct kb_outbox *outbox)
+{
+	uint32_t partitions = kbroker_producer_partitions(outbox->producer);
+
+	if (outbox->partitions && partitions != outbox->partitions)
+		kb_warn("topic %s now has %" PRIu32 " partitions, so later records may go to other partitions than earlier ones",
+			outbox->dev.topic, partitions);
+	outbox->partitions = partitions;
+}
+
+static int32_t route(const struct kb_outbox *outbox, const struct kbroker_message *message)
+{
+	if (outbox->partitioner == KB_SAME_PARTITION || !message->key)
+		return (int32_t)((uint32_t)message->partition % outbox->partitions);
+	return (int32_t)kbroker_partition_of(outbox->partitioner, message->key, message->key_len,
+					     outbox->partitions);
+}
+
+/* In a pile, a newline follows the value. */
+static int send_lines(struct kbroker_producer *producer, struct kbroker_message *line)
+{
+	const char *text = line->value, *end = text + line->value_len;
+	int err = 0;
+
+	for (; text <= end && !err; text += line->value_len + 1) {
+		line->value = text;
+		line->value_len = (size_t)((const char *)rawmemchr(text, '\n') - text);
+		err = kbroker_producer_send(producer, line, NULL);
+		line->timestamp = KBROKER_TIME_SAME;
+	}
+	return err;
+}
+
+int kb_outbox_write(struct kb_outbox *outbox)
+{
+	struct kbroker_message message;
+	int err = 0;
+	size_t i;
+
+	count_partitions(outbox);
+	for (i = 0; i < outbox->held.count && !err; i++) {
+		message = kb_pile_get(&outbox->held, i);
+		message.partition = route(outbox, &message);
+		err = outbox->lines ? send_lines(outbox->producer, &message) :
+		      kbroker_producer_send(outbox->producer, &message, NULL);
+	}
+	kb_pile_cut(&outbox->held, 0);
+	return err ?: kbroker_producer_flush(outbox->producer, -1);
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * One run of the command; see runner.h.
+ *
+ * This process keeps the reading end of the command's input open. So a write never causes SIGPIPE,
+ * and the bytes that the command has left in the pipe can be counted.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "transform/runner.h"
+
+#define OUTPUT_BYTES_MIN	(64 << 20)
+#define OUTPUT_PER_INPUT	8
+/* Larger pipes save switches between the two processes. */
+#define PIPE_BYTES		(256 << 10)
+#define SLOT			0
+
+/**
+ * struct run - the descriptors of a run; each is -1 once it is closed
+ * @in: the pipe of the command's input
+ * @out: the pipe of its output
+ * @null: /dev/null, if its messages are discarded
+ * @input: the bytes that are not in the pipe yet
+ * @left: their number
+ */
+struct run {
+	int in[2];
+	int out[2];
+	int null;
+	const char *input;
+	size_t left;
+};
+
+int kb_runner_init(struct kb_runner *runner, const struct kb_transform_options *options)
+{
+	int err = kb_children_init(&runner->children, 1);
+
+	runner->options = options;
+	runner->output_max = (size_t)MAX(OUTPUT_BYTES_MIN, OUTPUT_PER_INPUT * options->batch_bytes);
+	return err ? kb_fail(err, NULL, "cannot start processes: %s", strerror(err)) : KB_OK;
+}
+
+void kb_runner_release(struct kb_runner *runner)
+{
+	kb_children_release(&runner->children);
+	free(runner->output.bytes);
+}
+
+static void close_fd(int *fd)
+{
+	if (*fd >= 0)
+		close(*fd);
+	*fd = -1;
+}
+
+/* Returns 0 or an errno. */
+static int start(struct kb_runner *runner, struct run *run, bool quiet)
+{
+	int ret;
+
+	run->null = quiet ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+	if (pipe2(run->in, O_CLOEXEC) || pipe2(run->out, O_CLOEXEC) ||
+	    fcntl(run->in[1], F_SETFL, O_NONBLOCK) || fcntl(run->out[0], F_SETFL, O_NONBLOCK))
+		return errno;
+	if (run->left > PIPE_BYTES) {
+		fcntl(run->in[1], F_SETPIPE_SZ, PIPE_BYTES);
+		fcntl(run->out[0], F_SETPIPE_SZ, PIPE_BYTES);
+	}
+	ret = kb_children_spawn(&runner->children, runner->options->argv,
+				(int[]){ run->in[0], run->out[1], MAX(run->null, STDERR_FILENO) });
+	close_fd(&run->out[1]);
+	return ret < 0 ? -ret : 0;
+}
+
+static void feed(struct run *run)
+{
+	ssize_t n = write(run->in[1], run->input, run->left);
+
+	if (n > 0) {
+		run->input += n;
+		run->left -= (size_t)n;
+	}
+	if (!run->left)
+		close_fd(&run->in[1]);
+}
+
+static void drain(struct run *run, struct kb_spool *output)
+{
+	ssize_t n = read(run->out[0], kb_spool_reserve(output, PIPE_BYTES), PIPE_BYTES);
+
+	if (n > 0)
+		output->len += (size_t)n;
+	else if (!n)
+		close_fd(&run->out[0]);
+}
+
+/* Waits for one event, and moves bytes. Returns false if the run has become useless. */
+static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
+{
+	enum { INPUT, OUTPUT, CHILD, TRANSACTION };
+	struct pollfd fds[] = {
+		[INPUT] = { run->in[1], POLLOUT },
+		[OUTPUT] = { run->out[0], POLLIN },
+		[CHILD] = { runner->children.ended, POLLIN },
+		[TRANSACTION] = { runner->transaction },
+	};
+
+	kb_poll(fds, ARRAY_SIZE(fds), timeout_ms);
+	if (fds[INPUT].revents)
+		feed(run);
+	if (fds[OUTPUT].revents)
+		drain(run, &runner->output);
+	if (fds[CHILD].revents)
+		while (kb_children_reap(&runner->children) >= 0)
+			;
+	return !kb_interrupted() && !fds[TRANSACTION].revents;
+}
+
+static bool judge_exit(const struct kb_runner *runner, int status, struct kb_fault *fault)
+{
+	if (WIFSIGNALED(status))
+		return kb_fault_set(fault, KB_FAULT_SIGNAL, "the command was killed by signal %d",
+				    WTERMSIG(status));
+	status = WEXITSTATUS(status);
+	if (runner->options->success[status])
+		return true;
+	kb_fault_set(fault, KB_FAULT_STATUS, "the command ended with status %d", status);
+	fault->number = status;
+	if (status == 1 && !runner->output.len)
+		kb_fault_hint(fault,
+			      "if status 1 is no failure, as when grep has no match, add '--success 1'");
+	else if (status == 126 || status == 127)
+		kb_fault_hint(fault, "that status means that a program is missing or not executable");
+	return false;
+}
+
+static bool judge_input(const struct run *run, struct kb_fault *fault)
+{
+	int unread = 0;
+
+	ioctl(run->in[0], FIONREAD, &unread);
+	if (!run->left && !unread)
+		return true;
+	kb_fault_set(fault, KB_FAULT_UNREAD, "the command ended without reading all of its input");
+	return kb_fault_hint(fault, "it gets the records on its standard input, and must read them");
+}
+
+static bool time_out(const struct kb_runner *runner, struct kb_fault *fault)
+{
+	char span[24];
+
+	kb_fault_set(fault, KB_FAULT_TIMEOUT, "the command timed out after %s%s",
+		     kb_human_span(runner->options->timeout_ms, span),
+		     runner->children.list[SLOT].exited ?
+		     ", because a background process kept its output open" : "");
+	return kb_fault_hint(fault, "--timeout gives it more time");
+}
+
+/* The output is complete only when no process can write any more of it. */
+static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fault)
+{
+	const struct kb_child *child = &runner->children.list[SLOT];
+	int64_t end = kb_mono_ms() + runner->options->timeout_ms, left;
+	char size[16];
+
+	while (!child->exited || run->out[0] >= 0) {
+		left = end - kb_mono_ms();
+		if (left <= 0)
+			return time_out(runner, fault);
+		if (!exchange(runner, run, (int)left))
+			return kb_fault_set(fault, KB_FAULT_HALT, "the transaction was aborted");
+		if (runner->output.len > runner->output_max) {
+			kb_fault_set(fault, KB_FAULT_FLOOD, "the command wrote more than %s",
+				     kb_human_bytes(runner->output_max, size));
+			return kb_fault_hint(fault, "a run may write %d times --batch-bytes",
+					     OUTPUT_PER_INPUT);
+		}
+		if (child->exited && !judge_exit(runner, child->status, fault))
+			return false;
+	}
+	return judge_input(run, fault);
+}
+
+static void end_family(struct kb_children *children)
+{
+	struct pollfd ended = { children->ended, POLLIN };
+	int64_t next;
+
+	kb_children_end(children, SLOT, KB_GRACE_MS);
+	for (;;) {
+		while (kb_children_reap(children) >= 0)
+			;
+		next = kb_children_tend(children);
+		if (kb_children_done(children, SLOT))
+			break;
+		poll(&ended, 1, (int)MAX(next - kb_mono_ms(), 0));
+	}
+}
+
+bool kb_runner_run(struct kb_runner *runner, const char *input, size_t len, bool quiet,
+		   struct kb_fault *fault)
+{
+	struct run run = { { -1, -1 }, { -1, -1 }, -1, input, len };
+	int64_t began = kb_mono_ms();
+	int err = start(runner, &run, quiet);
+	bool good;
+
+	runner->output.len = 0;
+	good = !err && await(runner, &run, fault);
+	runner->took_ms = kb_mono_ms() - began;
+	close_fd(&run.in[0]);
+	close_fd(&run.in[1]);
+	close_fd(&run.out[0]);
+	close_fd(&run.out[1]);
+	close_fd(&run.null);
+	if (err) {
+		kb_fault_set(fault, KB_FAULT_START, "%s", strerror(err));
+		fault->number = err;
+		return false;
+	}
+	if (!good)
+		end_family(&runner->children);
+	kb_children_free_slot(&runner->children, SLOT);
+	return good;
+}

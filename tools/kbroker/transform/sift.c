@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Finding the bad records of a batch; see sift.h. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sysexits.h>
+
+#include "transform/sift.h"
+
+/* A record is bad if it fails alone this many times. */
+#define ATTEMPTS	3
+/* The pause before another attempt, if a signal has killed the command */
+#define KILLED_MS	250
+/* Records that have failed are divided in two, but into more parts if each failure takes long. */
+#define SLOW_PARTS	16
+/* After this time the finished records are committed, and partitions can move. */
+#define BATCH_MS	5000
+#define GROWTH_MAX	16
+#define WARN_MS		10000
+
+/**
+ * struct walk - the way through one lane
+ * @lane: the lane
+ * @step: the most records of the next run
+ * @suspects: the index after the records that have failed together
+ * @attempts: how often the next record has failed alone
+ * @first: the first failure of the suspects
+ * @first_count: the number of records in that run
+ */
+struct walk {
+	struct kb_lane *lane;
+	size_t step;
+	size_t suspects;
+	int attempts;
+	struct kb_fault first;
+	size_t first_count;
+};
+
+static bool is_grep(const char *program)
+{
+	const char *name = basename(program);
+	size_t len = strlen(name);
+
+	return !strcmp(name, "rg") || (len >= 4 && !strcmp(name + len - 4, "grep"));
+}
+
+static bool is_slow(const struct kb_fault *fault)
+{
+	return fault->kind == KB_FAULT_TIMEOUT || fault->kind == KB_FAULT_FLOOD;
+}
+
+/* The suspects have all succeeded, so the command was killed, or had too many records. */
+static void acquit(struct kb_sift *sift, const struct walk *walk)
+{
+	int64_t now = kb_mono_ms();
+
+	if (is_slow(&walk->first))
+		sift->limit = MIN(sift->limit, walk->step);
+	if (now < sift->warn_at)
+		return;
+	sift->warn_at = now + WARN_MS;
+	kb_warn("%s for %zu record%s of partition %s/%" PRId32 ", but succeeded when it ran again%s",
+		walk->first.why, walk->first_count, walk->first_count == 1 ? "" : "s",
+		sift->apply.runner.options->input, walk->lane->partition,
+		walk->first_count == 1 ? "" : " with fewer at a time");
+}
+
+static void advance(struct kb_sift *sift, struct walk *walk, const struct kb_slice *slice)
+{
+	kb_proof_note(&sift->proof, slice);
+	sift->longest_ms = MAX(sift->longest_ms, sift->apply.runner.took_ms);
+	walk->lane->done = slice->to;
+	walk->attempts = 0;
+	if (slice->to == walk->suspects)
+		acquit(sift, walk);
+	else if (slice->to > walk->suspects)
+		walk->step = MIN(2 * walk->step, walk->lane->records.count);
+}
+
+/* Returns false if @slice is a single record that has had all of its attempts. */
+static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slice *slice)
+{
+	size_t count = slice->to - slice->from;
+
+	sift->failed = true;
+	if (slice->from >= walk->suspects) {
+		walk->first = sift->fault;
+		walk->first_count = count;
+		walk->suspects = slice->to;
+	}
+	walk->step = howmany(count, is_slow(&sift->fault) ? SLOW_PARTS : 2);
+	if (count > 1)
+		return true;
+	if (sift->fault.kind == KB_FAULT_INPUT || ++walk->attempts == ATTEMPTS)
+		return false;
+	if (sift->fault.kind == KB_FAULT_SIGNAL)
+		kb_poll(NULL, 0, KILLED_MS);
+	return true;
+}
+
+/* The next record of the lane fails by itself. */
+static enum kb_sift_end convict(struct kb_sift *sift, const struct kb_intake *intake,
+				struct walk *walk)
+{
+	struct kb_lane *lane = walk->lane;
+
+	sift->culprit = kb_pile_get(&lane->records, lane->done);
+	if (sift->fault.kind == KB_FAULT_TOPIC && kb_outbox_review(sift->apply.outbox, 0))
+		return KB_SIFT_STALE;
+	if (!kb_proof_blames(&sift->proof, &sift->apply, intake, lane, &sift->fault))
+		return kb_fault_ends_batch(&sift->fault) ? KB_SIFT_HALT : KB_SIFT_BROKEN;
+	if (!sift->dead)
+		return KB_SIFT_BAD;
+	if (!kb_dead_add(sift->dead, sift->apply.runner.options, &sift->culprit, &sift->fault,
+			 &sift->refusal))
+		return kb_outbox_review(&sift->dead->outbox, 0) ? KB_SIFT_STALE : KB_SIFT_NO_LETTER;
+	lane->done++;
+	walk->suspects = 0;
+	walk->attempts = 0;
+	return KB_SIFT_DONE;
+}
+
+/* Runs the command for the next records of the lane. */
+static enum kb_sift_end step(struct kb_sift *sift, const struct kb_intake *intake,
+			     struct walk *walk)
+{
+	struct kb_lane *lane = walk->lane;
+	size_t end = lane->done < walk->suspects ? walk->suspects : lane->records.count;
+	struct kb_slice slice = {
+		&lane->records, lane->done, MIN(lane->done + walk->step, end), lane->partition
+	};
+
+	kb_apply_clip(&sift->apply, &slice);
+	if (kb_apply_run(&sift->apply, &slice, &sift->fault)) {
+		advance(sift, walk, &slice);
+		return KB_SIFT_DONE;
+	}
+	if (kb_fault_ends_batch(&sift->fault))
+		return KB_SIFT_HALT;
+	/* Otherwise a record would be dropped or blamed, depending on the others in its batch. */
+	if (sift->fault.number == 1 && is_grep(sift->apply.runner.options->argv[0]))
+		return KB_SIFT_NO_MATCH;
+	return narrow(sift, walk, &slice) ? KB_SIFT_DONE : convict(sift, intake, walk);
+}
+
+/* Whether the rest of the batch is left for the next one. Time alone does not end a search. */
+static bool has_enough(struct kb_sift *sift, const struct walk *walk, int64_t until)
+{
+	if (kb_pile_size(&sift->apply.outbox->held) < sift->apply.runner.output_max)
+		return walk->lane->done >= walk->suspects && kb_mono_ms() >= until;
+	sift->limit = MIN(sift->limit, walk->step);
+	return true;
+}
+
+/* A batch grows only so far that a run would take half of its time-out. */
+static void grow(struct kb_sift *sift)
+{
+	const struct kb_transform_options *options = sift->apply.runner.options;
+	int64_t factor = MIN(options->timeout_ms / 2 / MAX(sift->longest_ms, 1), GROWTH_MAX);
+
+	sift->limit = (size_t)MIN((int64_t)sift->limit * MAX(factor, 1), options->batch_records);
+}
+
+enum kb_sift_end kb_sift_run(struct kb_sift *sift, struct kb_intake *intake)
+{
+	int64_t until = kb_mono_ms() + BATCH_MS;
+	enum kb_sift_end end;
+	size_t i;
+
+	sift->longest_ms = 0;
+	sift->failed = false;
+	for (i = 0; i < intake->count; i++) {
+		struct kb_lane *lane = &intake->lanes[i];
+		struct walk walk = { lane, lane->records.count };
+
+		while (lane->done < lane->records.count) {
+			end = step(sift, intake, &walk);
+			if (end != KB_SIFT_DONE)
+				return end;
+			if (has_enough(sift, &walk, until))
+				goto out;
+		}
+	}
+out:
+	if (!sift->failed && intake->records >= sift->limit)
+		grow(sift);
+	return KB_SIFT_DONE;
+}
+
+/* ---- reports ---- */
+
+static int report_bad(const struct kb_sift *sift, const char *name, const struct kb_fault *refusal)
+{
+	const struct kb_transform_options *options = sift->apply.runner.options;
+	const char *remedy = refusal ? refusal->hint : sift->fault.hint;
+	const struct kbroker_message *bad = &sift->culprit;
+	const char *gap = kb.json ? "; " : "\n  ";
+	char *hint;
+
+	hint = kb_asprintf("%s%s'kbroker consume %s -p %" PRId32 " -o %" PRId64 " -c 1' shows the record%s%s'kbroker group reset-offsets %s --topic %s:%" PRId32 " --to-offset %" PRId64 "'",
+			   remedy, *remedy ? gap : "", options->input, bad->partition, bad->offset,
+			   gap, refusal ? "to skip it, run " :
+			   "to skip it, add '--dead-letters TOPIC', or run ",
+			   options->group, options->input, bad->partition, bad->offset + 1);
+	kb_fail(0, hint, "stopped at record %s: %s%s%s", name, sift->fault.why,
+		refusal ? "; it cannot be a dead letter, since " : "", refusal ? refusal->why : "");
+	free(hint);
+	return EX_DATAERR;
+}
+
+int kb_sift_report(const struct kb_sift *sift, enum kb_sift_end end)
+{
+	const struct kb_transform_options *options = sift->apply.runner.options;
+	const struct kb_fault *fault = &sift->fault;
+	char *name;
+	int status;
+
+	if (end == KB_SIFT_NO_MATCH)
+		return kb_fail(0, "add '--success 1' to accept that status",
+			       "stopped because %s ended with status 1, as it does if no line matches",
+			       options->argv[0]);
+	name = kb_asprintf("%s/%" PRId32 "/%" PRId64, options->input, sift->culprit.partition,
+			   sift->culprit.offset);
+	if (end == KB_SIFT_BROKEN)
+		status = kb_fail(0, *fault->hint ? fault->hint :
+				 "check the command; the transform continues there when it is restarted",
+				 "stopped at record %s, because every record fails: %s", name,
+				 fault->why);
+	else
+		status = report_bad(sift, name, end == KB_SIFT_NO_LETTER ? &sift->refusal : NULL);
+	free(name);
+	return status;
+}
