@@ -161,7 +161,8 @@ void kbr_member_move(struct kbr_open *open)
  * @how: the kind of access
  *
  * Context: reader lock held. Return: 0, and kbr_member_exit() must follow; -ENODATA the broker is stopping; -ESTALE the
- * member exceeded its poll interval and lost its partitions; -ECANCELED its transaction has ended; -ENOMEM.
+ * member exceeded its poll interval and lost its partitions; -ENOMEM; -ECANCELED its transaction
+ * has ended.
  */
 int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 {

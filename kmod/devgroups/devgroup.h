@@ -131,7 +131,11 @@ struct kbr_devgroup_loan {
  * @KBR_DEVGROUP_TXN_OPEN: they count if the member's transaction commits
  * @KBR_DEVGROUP_TXN_SEALED: its transaction is ending or has ended, and it cannot read
  */
-enum kbr_devgroup_txn_step { KBR_DEVGROUP_TXN_NONE, KBR_DEVGROUP_TXN_OPEN, KBR_DEVGROUP_TXN_SEALED };
+enum kbr_devgroup_txn_step {
+	KBR_DEVGROUP_TXN_NONE,
+	KBR_DEVGROUP_TXN_OPEN,
+	KBR_DEVGROUP_TXN_SEALED,
+};
 
 /**
  * struct kbr_devgroup_txn - a member's link to its transaction
@@ -299,7 +303,8 @@ void kbr_devgroup_succeed(struct kbr_devgroup_member *member, struct kbr_devgrou
  * @how: the kind of access; a read makes a stale member rejoin
  *
  * Return: KBR_DEVGROUP_*. After KBR_DEVGROUP_CHANGED, the caller's list of partitions is outdated, and it must read
- * only from those that kbr_devgroup_list() returns. KBR_DEVGROUP_SEALED needs no kbr_devgroup_exit().
+ * only from those that kbr_devgroup_list() returns. After KBR_DEVGROUP_SEALED, it must not call
+ * kbr_devgroup_exit().
  */
 unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_devgroup_entry how);
 /**
@@ -383,9 +388,9 @@ struct kbr_devgroup_place {
 int kbr_devgroup_grow(struct kbr_devgroup *dg);
 /** kbr_devgroup_balance() - rebalance the partitions among the members; kbr_devgroup.lock held */
 void kbr_devgroup_balance(struct kbr_devgroup *dg);
-/** kbr_devgroup_settle() - move the partitions that can reach their targets; kbr_devgroup.lock held */
+/** kbr_devgroup_settle() - move the partitions that can move, and wake the members; @dg locked */
 void kbr_devgroup_settle(struct kbr_devgroup *dg);
-/** kbr_devgroup_move() - move @sp to its target, or have its owner do so later; kbr_devgroup.lock held */
+/** kbr_devgroup_move() - move @sp to its target, or have its owner do so later; its dg locked */
 void kbr_devgroup_move(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_part_committed() - the group's committed offset for @sp, or -1; group locked */
 s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp);

@@ -235,7 +235,7 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 		kbr_devgroup_part_clean(sp);
 		if (unlikely(sp->share == KBR_DEVSET_THEIRS))
 			continue;
-		/* This position would override the pending one. It is marked again after an abort. */
+		/* This would override the pending position. An abort marks it again. */
 		if (unlikely(sp->pending) && READ_ONCE(sp->counted) < sp->pending)
 			continue;
 		commit->parts[commit->count] = sp;

@@ -56,7 +56,7 @@ void kbr_devgroup_offset_init(struct kbr_group_offset *offset, const struct kbr_
 			      s64 position);
 /** kbr_devgroup_append() - append the dirty positions; 0, -ENOMEM or -ENODEV; commit_lock held */
 int kbr_devgroup_append(struct kbr_devgroup *dg);
-/** kbr_devgroup_find_id_locked() - get the live device group for topic @id, or NULL; group locked */
+/** kbr_devgroup_find_id_locked() - get the live device group for topic @id, or NULL */
 struct kbr_devgroup *kbr_devgroup_find_id_locked(struct kbr_group *group, const u8 id[16]);
 /** kbr_devgroup_unwritten() - is any consumed offset not yet known to be on disk? commit_lock held */
 bool kbr_devgroup_unwritten(struct kbr_devgroup *dg);

@@ -98,7 +98,7 @@ static bool kbr_pending_admit_locked(struct kbr_devgroup *dg, s32 node, struct k
 		return false;
 	newest = from >= max(READ_ONCE(sp->counted), kbr_devgroup_part_committed(sp)) &&
 		 (sp->pending ? from >= sp->pending : !kbr_pending_is_unstable(sp));
-	/* A refused sender gives the partition up, and it then gets its position from the log too. */
+	/* A refused sender gives the partition up, and the log then decides the position too. */
 	sp->pending = max(sp->pending, to);
 	dg->has_pending = true;
 	if (!newest)
@@ -135,7 +135,7 @@ static s16 kbr_pending_append(struct kbr_devgroup *dg, s32 node, struct kbr_wire
 				     wait);
 	for (i = 0; i < count && !code; i++)
 		code = wait->err == -ENOTCONN ? KBR_KAFKA_INVALID_TXN_STATE : offsets[i].code;
-	/* This drops the marks of positions that were not appended. The commit work does the rest. */
+	/* This unmarks the positions that were not appended. The commit work does the rest. */
 	if (kbr_devgroup_pending_follow(dg) || kbr_devgroup_unwritten(dg))
 		kbr_devgroup_linger(dg, 0);
 	mutex_unlock(&dg->commit_lock);

@@ -30,7 +30,7 @@
 
 /** kbr_devgroup_name() - the name of the group of @dg */
 struct kbr_str kbr_devgroup_name(const struct kbr_devgroup *dg);
-/** kbr_devgroup_pending_put() - write the request that stores @spans at the coordinator of @epoch */
+/** kbr_devgroup_pending_put() - write the request for @spans to the coordinator of @epoch */
 void kbr_devgroup_pending_put(struct kbr_wire_writer *w, const struct kbr_devgroup_spans *spans,
 			      s32 epoch, const struct kbr_group_producer *producer);
 /**

@@ -131,7 +131,7 @@ static void kbr_devgroup_span_end(const struct kbr_devgroup_span *span, bool com
 	}
 	sp->target = NULL;
 	kbr_devgroup_move(sp);
-	/* A node releases the partition at once, and gets it back with the coordinator's position. */
+	/* A node releases the partition, and gets it back with the coordinator's position. */
 	if (sp->dg->local) {
 		sp->wanted = true;
 		sp->stored = sp->counted;

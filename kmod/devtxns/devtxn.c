@@ -372,7 +372,7 @@ void kbr_devtxn_work(struct work_struct *work)
 	kbr_devtxn_store_positions(txn, &positions);
 	commit = txn->commit && !kbr_devtxn_settle(txn) && !READ_ONCE(txn->err);
 	step = commit ? KBR_DEVTXN_COMMITTED : KBR_DEVTXN_ABORTED;
-	/* @txn->begun no longer changes: only this work adds partitions to an ENDING transaction. */
+	/* @txn->begun is final: only this work adds partitions to an ENDING transaction. */
 	if (txn->begun)
 		step = kbr_devtxn_finish(txn, commit, &over);
 	kbr_devtxn_end_positions(&positions, step == KBR_DEVTXN_COMMITTED);

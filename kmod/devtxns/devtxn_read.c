@@ -218,7 +218,7 @@ void kbr_devtxn_store_positions(struct kbr_devtxn *txn, struct list_head *list)
 	struct kbr_devgroup_spans *spans;
 	int err;
 
-	/* A read can hang in a page fault. Its member then takes its records back when it leaves. */
+	/* A read can hang in a page fault. Its member then rewinds when it leaves. */
 	while ((err = kbr_devtxn_seal(txn, list)) && time_before(jiffies, deadline))
 		schedule_timeout_idle(1);
 	list_for_each_entry(spans, list, node)

@@ -15,7 +15,7 @@
  */
 int kbr_devtxn_set_reader(struct kbr_devtxn_member *member, struct kbr_devgroup_member *reader,
 			  struct kbr_devtxn *txn);
-/** kbr_devtxn_drop_reader() - leave before @member->reader ends; consumed records forbid the commit */
+/** kbr_devtxn_drop_reader() - leave before the reader ends; its records forbid the commit */
 void kbr_devtxn_drop_reader(struct kbr_devtxn_member *member);
 
 /* For devtxn.c */

@@ -69,7 +69,7 @@ int kbr_devtxn_verify_here(const struct kbr_partition *part, const char *id,
 
 /* For the work that ends the transaction */
 
-/** kbr_devtxn_add_verified() - add @part of an internal topic to @txn, and verify that it is open */
+/** kbr_devtxn_add_verified() - add the internal @part to @txn, and verify that @txn is open */
 int kbr_devtxn_add_verified(struct kbr_devtxn *txn, struct kbr_partition *part);
 /** kbr_devtxn_settle() - wait until all writes of @txn are committed; returns 0 or the first error */
 int kbr_devtxn_settle(struct kbr_devtxn *txn);
