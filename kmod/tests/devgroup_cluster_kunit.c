@@ -18,6 +18,7 @@
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_outbox.h"
+#include "devgroups/devgroup_pending.h"
 
 #define KBR_SF_PARTS	8
 #define KBR_SF_EPOCH	5
@@ -1150,6 +1151,119 @@ static void kbr_sf_test_hostile(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
+/* @node asks once to store partition 0 at @to, in the transaction of @producer; Kafka's error */
+static s16 kbr_sf_ask_store(struct kbr_sf_test *st, const struct kbr_sf_node *node,
+			    struct kbr_group_producer *producer, s64 from, s64 to)
+{
+	struct kbr_devgroup_spans *spans = kzalloc(struct_size(spans, at, 1), GFP_KERNEL);
+	struct kbr_group_wait wait = { };
+	struct kbr_wire_reader r;
+	s16 code;
+
+	KUNIT_ASSERT_NOT_NULL(st->gt->tb->test, spans);
+	spans->dg = kbr_sf_devgroup(st);
+	spans->count = 1;
+	spans->at[0] = (struct kbr_devgroup_span) { spans->dg->parts[0], node->grant[0], from, to };
+	st->w.len = 0;
+	kbr_devgroup_pending_put(&st->w, spans, KBR_SF_EPOCH, producer);
+	kfree(spans);
+	kbr_wire_reader_init(&r, st->w.buf, st->w.len, false);
+	code = kbr_devgroup_pending_store(st->gt->broker, node->id, &r, &producer->guard, &wait);
+	if (!code && kbr_partition_wait_acks(wait.part, wait.last, wait.failures, 30000))
+		code = KBR_KAFKA_TIMED_OUT;
+	kbr_group_wait_drop(&wait);
+	return code;
+}
+
+static s16 kbr_sf_store(struct kbr_sf_test *st, const struct kbr_sf_node *node, s64 id, s64 from,
+			s64 to)
+{
+	struct kbr_group_producer producer = { .id = id };
+	s16 code = kbr_sf_ask_store(st, node, &producer, from, to);
+
+	return producer.guard ? kbr_sf_ask_store(st, node, &producer, from, to) : code;
+}
+
+static struct kbr_sf_node *kbr_sf_begin_owner(struct kunit *test, struct kbr_sf_test *st)
+{
+	kbr_sf_begin(test, st);
+	st->nodes[0].members = 1;
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(st, &st->nodes[0], false), 0);
+	kbr_sf_stop_watch(st);
+	KUNIT_ASSERT_TRUE(test, kbr_sf_hear(st, &st->nodes[0], 0));
+	return &st->nodes[0];
+}
+
+static void kbr_sf_end_txn(struct kbr_sf_test *st, s64 id, bool commit)
+{
+	KUNIT_ASSERT_GE(st->gt->tb->test, kbr_test_end_txn(kbr_gt_log(st->gt), id, commit), 0LL);
+}
+
+/* Only the owner stores a position, only from the newest one on, and never after its marker. */
+static void kbr_sf_test_txn_refusals(struct kunit *test)
+{
+	struct kbr_group_producer late = { .id = 9 };
+	struct kbr_sf_node *a, other;
+	struct kbr_sf_test st;
+
+	a = kbr_sf_begin_owner(test, &st);
+	other = *a;
+	other.id++;
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, &other, 7, -1, 10), KBR_KAFKA_ILLEGAL_GENERATION);
+	other = *a;
+	other.grant[0]--;
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, &other, 7, -1, 10), KBR_KAFKA_ILLEGAL_GENERATION);
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 7, -1, 10), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 8, 5, 10), KBR_KAFKA_ILLEGAL_GENERATION);
+	kbr_sf_end_txn(&st, 7, true);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!data_race(kbr_sf_devgroup(&st)->parts[0]->pending)));
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 8, 5, 20), KBR_KAFKA_ILLEGAL_GENERATION);
+
+	KUNIT_EXPECT_EQ(test, kbr_sf_ask_store(&st, a, &late, 10, 20), KBR_KAFKA_INVALID_TXN_STATE);
+	kbr_sf_end_txn(&st, 9, false);
+	KUNIT_EXPECT_EQ(test, kbr_sf_ask_store(&st, a, &late, 10, 20), KBR_KAFKA_INVALID_TXN_STATE);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st.gt, 0), 10LL);
+	kbr_devgroups_end(st.gt->group);
+	kbr_sf_finish(&st);
+}
+
+static void kbr_sf_txn_successor(struct kunit *test, bool commit)
+{
+	struct kbr_sf_node *a, *b;
+	struct kbr_sf_test st;
+
+	a = kbr_sf_begin_owner(test, &st);
+	b = &st.nodes[1];
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 7, 4, 10), 0);
+	/* A late report of an older position must not be appended behind the pending one. */
+	a->counted[0] = 5;
+	a->members = 0;
+	b->members = 1;
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, b, false), 0);
+	kbr_sf_let_go(a);
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	flush_delayed_work(&kbr_sf_devgroup(&st)->commit);
+	KUNIT_ASSERT_TRUE(test, kbr_sf_hear(&st, b, 0));
+	KUNIT_EXPECT_EQ(test, kbr_sf_has(b), KBR_SF_PARTS - 1);
+	kbr_sf_end_txn(&st, 7, commit);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_hear(&st, b, 0) && b->grant[0]));
+	KUNIT_EXPECT_EQ(test, b->counted[0], commit ? 10LL : 5LL);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_gt_committed(st.gt, 0) == b->counted[0]));
+	kbr_devgroups_end(st.gt->group);
+	kbr_sf_finish(&st);
+}
+
+/* The next owner waits for the marker, and begins where that puts the group. */
+static void kbr_sf_test_txn_commit(struct kunit *test)
+{
+	kbr_sf_txn_successor(test, true);
+}
+
+static void kbr_sf_test_txn_abort(struct kunit *test)
+{
+	kbr_sf_txn_successor(test, false);
+}
+
 static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_lead),
 	KUNIT_CASE(kbr_sf_test_new_grants),
@@ -1170,6 +1284,9 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_crossed_grant),
 	KUNIT_CASE(kbr_sf_test_commit),
 	KUNIT_CASE(kbr_sf_test_hostile),
+	KUNIT_CASE(kbr_sf_test_txn_refusals),
+	KUNIT_CASE(kbr_sf_test_txn_commit),
+	KUNIT_CASE(kbr_sf_test_txn_abort),
 	{}
 };
 
