@@ -55,11 +55,7 @@ static long kbr_ioctl_set_format(struct kbr_open *open, u32 format)
 		ret = writer->mirror ? -EINVAL : -EBUSY;
 		goto out_writer;
 	}
-	if (kbr_reader_cursors(open))
-		kbr_reader_drop(open);
-	/* The partly read line was dropped, so it no longer keeps its partition from being reassigned. */
-	if (kbr_open_group(open) && !kbr_member_enter(open, KBR_DEVGROUP_LOOK))
-		kbr_member_exit(open);
+	kbr_open_drop_line(open);
 	WRITE_ONCE(open->handle.format, format);
 out_writer:
 	mutex_unlock(&writer->lock);

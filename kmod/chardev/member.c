@@ -252,6 +252,16 @@ int kbr_member_commit(struct kbr_open *open)
 	return err;
 }
 
+/** kbr_open_drop_line() - read a partly read line again from its start; reader lock held */
+void kbr_open_drop_line(struct kbr_open *open)
+{
+	if (kbr_reader_cursors(open))
+		kbr_reader_drop(open);
+	/* The line no longer keeps its partition from being reassigned. */
+	if (kbr_open_group(open) && !kbr_member_enter(open, KBR_DEVGROUP_LOOK))
+		kbr_member_exit(open);
+}
+
 /** kbr_member_rewind() - X8; 0, -EINVAL, -ERESTARTSYS, or as kbr_member_enter() */
 int kbr_member_rewind(struct kbr_open *open, u32 partition, s64 offset)
 {
@@ -263,6 +273,8 @@ int kbr_member_rewind(struct kbr_open *open, u32 partition, s64 offset)
 	if (READ_ONCE(member->txn_step) != KBR_DEVGROUP_TXN_NONE)
 		err = kbr_member_enter(open, KBR_DEVGROUP_AGAIN);
 	if (!err) {
+		if (member->begun && member->begun->part->index == partition)
+			kbr_reader_drop(open);
 		err = kbr_devgroup_txn_rewind(member, partition, offset);
 		kbr_member_exit(open);
 	}

@@ -590,6 +590,7 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
 void kbr_member_exit(struct kbr_open *open);
 void kbr_member_look(struct kbr_open *open);
 int kbr_member_commit(struct kbr_open *open);
+void kbr_open_drop_line(struct kbr_open *open);
 int kbr_member_rewind(struct kbr_open *open, u32 partition, s64 offset);
 int kbr_member_open_progress(struct kbr_open *open);
 

@@ -87,10 +87,23 @@ static int kbr_txn_check_member(struct kbr_writer *writer, bool join)
 	return writer->pending || (join && open) ? -EBUSY : 0;
 }
 
+/* Move a member of a group from @old to @txn. Its reader is locked. */
+static int kbr_txn_move_reader(struct kbr_open *open, struct kbr_devtxn *old,
+			       struct kbr_devtxn *txn)
+{
+	struct kbr_devgroup_member *reader = &kbr_open_group(open)->member;
+	bool was_in = READ_ONCE(reader->txn_step) != KBR_DEVGROUP_TXN_NONE;
+	int err = kbr_devtxn_set_reader(&open->writer.txn_member, reader, txn);
+
+	/* X3: without @old, a restart of the broker has ended the transaction. */
+	if (!err && was_in && (!old || kbr_devtxn_look(old) < 0))
+		kbr_open_drop_line(open);
+	return err;
+}
+
 /* X6: wait without the reader's lock, so that the open's other calls fail instead of waiting. */
 static int kbr_txn_set_reader(struct kbr_open *open, struct kbr_devtxn *txn)
 {
-	struct kbr_devtxn_member *member = &open->writer.txn_member;
 	struct kbr_broker *broker = kbr_open_topic(open)->broker;
 	struct kbr_devtxn *old;
 	int err;
@@ -98,21 +111,20 @@ static int kbr_txn_set_reader(struct kbr_open *open, struct kbr_devtxn *txn)
 	if (txn && kbr_cluster_is_member(broker) &&
 	    kbr_cluster_level(broker) < KBR_CLUSTER_DEVICE_OFFSETS)
 		return -EOPNOTSUPP;
-	for (;;) {
+	do {
 		if (mutex_lock_interruptible(&open->reader.lock))
 			return -ERESTARTSYS;
-		err = kbr_devtxn_set_reader(member, &kbr_open_group(open)->member, txn);
-		old = member->txn;
-		if (err == -EAGAIN)
+		old = open->writer.txn_member.txn;
+		if (old)
 			kref_get(&old->ref);
+		err = kbr_txn_move_reader(open, old, txn);
 		mutex_unlock(&open->reader.lock);
-		if (err != -EAGAIN)
-			return err;
-		err = wait_event_interruptible(old->wait, READ_ONCE(old->step) > KBR_DEVTXN_ENDING);
+		if (err == -EAGAIN &&
+		    wait_event_interruptible(old->wait, READ_ONCE(old->step) > KBR_DEVTXN_ENDING))
+			err = -ERESTARTSYS;
 		kbr_devtxn_put(old);
-		if (err)
-			return err;
-	}
+	} while (err == -EAGAIN);
+	return err;
 }
 
 /* Join @txn, or with NULL leave. If that fails the open stays where it was. */

@@ -112,7 +112,8 @@ static void kbr_mixed_devices_give(struct kbr_devgroup *dg, struct kbr_mixed_dev
 	s64 now = kbr_clock_mono_ms();
 	unsigned int i;
 
-	if (kbr_topic_gone(dg->topic) || (!dg->members_count && round->written && !round->gathering)) {
+	if (kbr_topic_gone(dg->topic) ||
+	    (!dg->members_count && round->written && !round->gathering && !dg->has_pending)) {
 		kbr_devset_leave_locked(dg->group, &dg->devset, false, now);
 		for (i = 0; i < dg->count; i++)
 			dg->parts[i]->share = KBR_DEVSET_THEIRS;

@@ -581,7 +581,7 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 	kbr_devgroup_reap(dg);
 	last = !READ_ONCE(dg->members_count);
 	/* After the last member, the work completes pending commits and retries those that lacked memory. */
-	if (last && kbr_devgroup_unwritten(dg))
+	if (last && (kbr_devgroup_unwritten(dg) || dg->has_pending))
 		kbr_devgroup_linger(dg, KBR_DEVGROUP_LINGER_MS);
 	else if (last && cancel_delayed_work(&dg->commit))
 		kbr_devgroup_put(dg);

@@ -69,8 +69,11 @@ bool kbr_devgroup_pending_follow(struct kbr_devgroup *dg)
 		}
 		sp->pending = 0;
 		sp->stored = kbr_devgroup_part_committed(sp);
-		/* An owner that reads has counted its committed records already. */
-		if (sp->stored > READ_ONCE(sp->counted))
+		/*
+		 * An owner that reads has counted its committed records already. Without members,
+		 * an administrator may have reset the offset, and the log is right.
+		 */
+		if (sp->stored > READ_ONCE(sp->counted) || !dg->members_count)
 			WRITE_ONCE(sp->counted, sp->stored);
 		else if (sp->stored < READ_ONCE(sp->counted))
 			kbr_devgroup_part_dirty(sp);
@@ -85,7 +88,7 @@ bool kbr_devgroup_pending_follow(struct kbr_devgroup *dg)
 
 /* Read the next partition of a request into @offset, and mark it as pending. false refuses it. */
 static bool kbr_pending_admit_locked(struct kbr_devgroup *dg, s32 node, struct kbr_wire_reader *r,
-				     struct kbr_group_offset *offset)
+				     bool repeated, struct kbr_group_offset *offset)
 {
 	u32 index = kbr_get_s32(r);
 	struct kbr_devgroup_part *sp = index < dg->count ? dg->parts[index] : NULL;
@@ -96,8 +99,10 @@ static bool kbr_pending_admit_locked(struct kbr_devgroup *dg, s32 node, struct k
 	if (!sp || !sp->owner || sp->owner->away || sp->grant != grant || to <= max(from, 0LL) ||
 	    (dg->lead && kbr_devgroup_node_id(sp->owner) != node))
 		return false;
-	newest = from >= max(READ_ONCE(sp->counted), kbr_devgroup_part_committed(sp)) &&
-		 (sp->pending ? from >= sp->pending : !kbr_pending_is_unstable(sp));
+	/* The first request, which only got its guard, may have left its own mark. */
+	newest = sp->pending ? from >= sp->pending || (repeated && to == sp->pending) :
+			       !kbr_pending_is_unstable(sp);
+	newest &= from >= max(READ_ONCE(sp->counted), kbr_devgroup_part_committed(sp));
 	/* A refused sender gives the partition up, and the log then decides the position too. */
 	sp->pending = max(sp->pending, to);
 	dg->has_pending = true;
@@ -126,7 +131,8 @@ static s16 kbr_pending_append(struct kbr_devgroup *dg, s32 node, struct kbr_wire
 	mutex_lock(&dg->lock);
 	kbr_group_lock(dg->group);
 	for (i = 0; i < count && !code; i++)
-		if (dg->ended || !kbr_pending_admit_locked(dg, node, r, &offsets[i]))
+		if (dg->ended ||
+		    !kbr_pending_admit_locked(dg, node, r, producer->guard, &offsets[i]))
 			code = KBR_KAFKA_ILLEGAL_GENERATION;
 	kbr_group_unlock(dg->group);
 	mutex_unlock(&dg->lock);

@@ -40,6 +40,17 @@ bool kbr_devgroup_txn_has_records(struct kbr_devgroup_member *member)
 	return has;
 }
 
+/* X1: the records of the last read become part of @link. If they are lost, its failure says so. */
+static void kbr_devgroup_txn_enter_locked(struct kbr_devgroup_member *member,
+					  struct kbr_devgroup_txn *link)
+{
+	kbr_devgroup_recall_locked(member);
+	if (member->stale || READ_ONCE(member->uncounted))
+		link->lost(link);
+	WRITE_ONCE(member->stale, false);
+	member->away = false;
+}
+
 void kbr_devgroup_txn_set(struct kbr_devgroup_member *member, enum kbr_devgroup_txn_step step,
 			  struct kbr_devgroup_txn *link)
 {
@@ -49,11 +60,15 @@ void kbr_devgroup_txn_set(struct kbr_devgroup_member *member, enum kbr_devgroup_
 	spin_lock(&member->lock);
 	if (member->txn_step != KBR_DEVGROUP_TXN_NONE)
 		kbr_devgroup_reread_all_locked(member);
+	else if (link)
+		kbr_devgroup_txn_enter_locked(member, link);
+	if (link)
+		WRITE_ONCE(member->uncounted, false);
 	WRITE_ONCE(member->txn_step, step);
 	member->txn = link;
 	spin_unlock(&member->lock);
 	if (!dg->ended)
-		kbr_devgroup_settle(dg);
+		kbr_devgroup_balance(dg);
 	mutex_unlock(&dg->lock);
 }
 

@@ -212,6 +212,7 @@ int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtx
 	mutex_init(&txn->lock);
 	hash_init(txn->parts);
 	INIT_LIST_HEAD(&txn->members);
+	INIT_LIST_HEAD(&txn->positions);
 	init_waitqueue_head(&txn->wait);
 	INIT_WORK(&txn->work, kbr_devtxn_work);
 	spin_lock(&kbr_devtxns_lock);
@@ -367,15 +368,14 @@ void kbr_devtxn_work(struct work_struct *work)
 	struct kbr_devtxn *txn = container_of(work, struct kbr_devtxn, work);
 	enum kbr_devtxn_step step;
 	bool commit, over = true;
-	LIST_HEAD(positions);
 
-	kbr_devtxn_store_positions(txn, &positions);
+	kbr_devtxn_store_positions(txn);
 	commit = txn->commit && !kbr_devtxn_settle(txn) && !READ_ONCE(txn->err);
 	step = commit ? KBR_DEVTXN_COMMITTED : KBR_DEVTXN_ABORTED;
 	/* @txn->begun is final: only this work adds partitions to an ENDING transaction. */
 	if (txn->begun)
 		step = kbr_devtxn_finish(txn, commit, &over);
-	kbr_devtxn_end_positions(&positions, step == KBR_DEVTXN_COMMITTED);
+	kbr_devtxn_end_positions(txn, step == KBR_DEVTXN_COMMITTED);
 	if (over && step != KBR_DEVTXN_UNKNOWN)
 		kbr_txn_own_return(txn->broker, txn->id);
 	mutex_lock(&txn->lock);
@@ -395,6 +395,7 @@ static void kbr_devtxn_end_locked(struct kbr_devtxn *txn, bool commit)
 	lockdep_assert_held(&txn->lock);
 	WRITE_ONCE(txn->step, KBR_DEVTXN_ENDING);
 	txn->commit = commit;
+	txn->seal_err = kbr_devtxn_seal_locked(txn);
 	kref_get(&txn->ref);
 	spin_lock(&kbr_devtxns_lock);
 	list_add_tail(&txn->turn, &kbr_devtxns_waiting);

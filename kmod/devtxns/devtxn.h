@@ -64,6 +64,8 @@ enum kbr_devtxn_step {
  * @err: the error that prevents a commit, or 0 (READ_ONCE)
  * @parts: &struct kbr_devtxn_part, by the address of the partition
  * @members: the open device files that have joined
+ * @positions: &struct kbr_devgroup_spans, from the beginning of the commit until its end (@work)
+ * @seal_err: the result of the first kbr_devtxn_seal_locked()
  * @wait: woken when @step or @err changes
  * @work: commits or aborts the transaction
  * @turn: in the list of transactions whose @work waits for the per-user limit (devtxn.c)
@@ -87,6 +89,8 @@ struct kbr_devtxn {
 	int err;
 	DECLARE_HASHTABLE(parts, 5);
 	struct list_head members;
+	struct list_head positions;
+	int seal_err;
 	wait_queue_head_t wait;
 	struct work_struct work;
 	struct list_head turn;

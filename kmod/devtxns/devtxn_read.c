@@ -83,34 +83,33 @@ int kbr_devtxn_set_reader(struct kbr_devtxn_member *member, struct kbr_devgroup_
 	kbr_devtxn_move(&next, member);
 	member->link.lost = kbr_devtxn_reader_lost;
 	mutex_lock(&txn->lock);
-	/* The transaction may have begun to end since the join, and would then miss this member. */
+	/* The transaction may have begun to end since the join, and X6 then applies. */
 	open = txn->step == KBR_DEVTXN_OPEN;
 	member->reader = open ? reader : NULL;
 	kbr_devgroup_txn_set(reader, open ? KBR_DEVGROUP_TXN_OPEN : KBR_DEVGROUP_TXN_SEALED,
 			     open ? &member->link : NULL);
 	mutex_unlock(&txn->lock);
-	return open ? 0 : -ECANCELED;
+	return 0;
 }
 
 /* ---- the end of the transaction ---- */
 
-static int kbr_devtxn_seal(struct kbr_devtxn *txn, struct list_head *list)
+int kbr_devtxn_seal_locked(struct kbr_devtxn *txn)
 {
+	struct list_head *list = txn->commit && !READ_ONCE(txn->err) ? &txn->positions : NULL;
 	struct kbr_devtxn_member *member;
 	int err = 0, ret;
 
-	mutex_lock(&txn->lock);
+	lockdep_assert_held(&txn->lock);
 	list_for_each_entry(member, &txn->members, node) {
 		if (!member->reader)
 			continue;
-		ret = kbr_devgroup_txn_seal(member->reader,
-					    txn->commit && !READ_ONCE(txn->err) ? list : NULL);
+		ret = kbr_devgroup_txn_seal(member->reader, list);
 		if (ret == -EAGAIN)
 			err = ret;
 		else if (ret)
 			kbr_devtxn_fail(txn, ret);
 	}
-	mutex_unlock(&txn->lock);
 	return err;
 }
 
@@ -212,26 +211,30 @@ static int kbr_devtxn_store(struct kbr_devtxn *txn, const struct kbr_devgroup_sp
 	return err;
 }
 
-void kbr_devtxn_store_positions(struct kbr_devtxn *txn, struct list_head *list)
+void kbr_devtxn_store_positions(struct kbr_devtxn *txn)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(KBR_DEVTXN_SEAL_MS);
 	struct kbr_devgroup_spans *spans;
-	int err;
+	int err = txn->seal_err;
 
 	/* A read can hang in a page fault. Its member then rewinds when it leaves. */
-	while ((err = kbr_devtxn_seal(txn, list)) && time_before(jiffies, deadline))
+	while (err && time_before(jiffies, deadline)) {
 		schedule_timeout_idle(1);
-	list_for_each_entry(spans, list, node)
+		mutex_lock(&txn->lock);
+		err = kbr_devtxn_seal_locked(txn);
+		mutex_unlock(&txn->lock);
+	}
+	list_for_each_entry(spans, &txn->positions, node)
 		if (!err && !READ_ONCE(txn->err))
 			err = kbr_devtxn_store(txn, spans);
 	if (err)
 		kbr_devtxn_fail(txn, err);
 }
 
-void kbr_devtxn_end_positions(struct list_head *list, bool committed)
+void kbr_devtxn_end_positions(struct kbr_devtxn *txn, bool committed)
 {
 	struct kbr_devgroup_spans *spans, *next;
 
-	list_for_each_entry_safe(spans, next, list, node)
+	list_for_each_entry_safe(spans, next, &txn->positions, node)
 		kbr_devgroup_txn_end(spans, committed);
 }

@@ -21,12 +21,15 @@ void kbr_devtxn_drop_reader(struct kbr_devtxn_member *member);
 /* For devtxn.c */
 
 /**
- * kbr_devtxn_store_positions() - stop the members' reads, and for a commit store their positions
- * @txn: an ending transaction, which fails if they cannot be stored
- * @list: gets what kbr_devtxn_end_positions() needs
+ * kbr_devtxn_seal_locked() - X6: stop the members' reads, and for a commit collect their positions
+ * @txn: an ending transaction
+ *
+ * Return: 0; -EAGAIN if a read is in progress, and the call must be repeated.
  */
-void kbr_devtxn_store_positions(struct kbr_devtxn *txn, struct list_head *list);
-/** kbr_devtxn_end_positions() - report the outcome to the groups of @list, and free its entries */
-void kbr_devtxn_end_positions(struct list_head *list, bool committed);
+int kbr_devtxn_seal_locked(struct kbr_devtxn *txn);
+/** kbr_devtxn_store_positions() - store the collected positions, or else fail @txn */
+void kbr_devtxn_store_positions(struct kbr_devtxn *txn);
+/** kbr_devtxn_end_positions() - report the outcome to their groups, and free them */
+void kbr_devtxn_end_positions(struct kbr_devtxn *txn, bool committed);
 
 #endif /* _KBR_DEVTXNS_DEVTXN_READ_H */

@@ -1264,6 +1264,38 @@ static void kbr_sf_test_txn_abort(struct kunit *test)
 	kbr_sf_txn_successor(test, false);
 }
 
+/* The owner continues while the marker of its last commit is late. */
+static void kbr_sf_test_txn_late_marker(struct kunit *test)
+{
+	struct kbr_sf_test st;
+	struct kbr_sf_node *a = kbr_sf_begin_owner(test, &st);
+
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 7, -1, 10), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 8, 10, 20), 0);
+	kbr_sf_end_txn(&st, 8, true);
+	kbr_sf_end_txn(&st, 7, true);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st.gt, 0), 20LL);
+	kbr_devgroups_end(st.gt->group);
+	kbr_sf_finish(&st);
+}
+
+/* The marker of a dead node's transaction does not undo a reset of the empty group. */
+static void kbr_sf_test_txn_reset(struct kunit *test)
+{
+	struct kbr_sf_test st;
+	struct kbr_sf_node *a = kbr_sf_begin_owner(test, &st);
+
+	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 7, 10, 20), 0);
+	a->members = 0;
+	kbr_sf_let_go(a);
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(st.gt, NULL, "t", 0, 2), 0);
+	kbr_sf_end_txn(&st, 7, false);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(list_empty(&st.gt->group->devsets)));
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st.gt, 0), 2LL);
+	kbr_sf_finish(&st);
+}
+
 static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_lead),
 	KUNIT_CASE(kbr_sf_test_new_grants),
@@ -1287,6 +1319,8 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_txn_refusals),
 	KUNIT_CASE(kbr_sf_test_txn_commit),
 	KUNIT_CASE(kbr_sf_test_txn_abort),
+	KUNIT_CASE(kbr_sf_test_txn_late_marker),
+	KUNIT_CASE(kbr_sf_test_txn_reset),
 	{}
 };
 
