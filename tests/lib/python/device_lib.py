@@ -151,6 +151,8 @@ TXN_COMMIT = ioc(0, 16, 0)
 TXN_ABORT = ioc(0, 17, 0)
 OPEN_PROGRESS = ioc(0, 18, 0)
 SET_MIRROR = ioc(0, 21, 0)
+TXN_FAIL = ioc(0, 24, 0)
+TXN_REWIND = ioc(1, 27, 16)
 NULL_KEY, NULL_VALUE = 1, 2
 
 
@@ -256,6 +258,14 @@ def txn_commit(txn):
 
 def txn_abort(txn):
     fcntl.ioctl(txn, TXN_ABORT)
+
+
+def txn_fail(fd):
+    fcntl.ioctl(fd, TXN_FAIL)
+
+
+def txn_rewind(fd, partition, offset, flags=0):
+    fcntl.ioctl(fd, TXN_REWIND, struct.pack("=iIq", partition, flags, offset))
 
 
 # --- records ----------------------------------------------------------------

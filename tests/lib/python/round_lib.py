@@ -9,7 +9,7 @@ import subprocess
 
 from device_lib import ioc
 
-WRITE_ROUND, TXN_FAIL = ioc(1, 23, 16), ioc(0, 24, 0)
+WRITE_ROUND = ioc(1, 23, 16)
 NOWAIT = 1
 WRITE = struct.Struct("=QIIqIi")
 

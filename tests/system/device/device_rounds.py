@@ -11,9 +11,9 @@ import struct
 import time
 
 from device_lib import (BATCH, DEV, DIR, Thread, batch, fails, kbroker, lines_of, open_, run, topic,
-                        txn_begin, txn_commit, txn_join)
+                        txn_begin, txn_commit, txn_fail, txn_join)
 from library_lib import Message
-from round_lib import NOWAIT, TXN_FAIL, WRITE_ROUND, write_round
+from round_lib import NOWAIT, WRITE_ROUND, write_round
 from tap import equal
 
 A, B, BAD = batch([b"a"]), batch([b"b"]), batch([b"c"], crc=1)
@@ -77,7 +77,7 @@ def transactions():
     fails("A13: a failed write aborts", errno.ECANCELED, txn_commit, txn)
     txn = txn_begin(fd)
     write_round(fd, ONE)
-    fcntl.ioctl(fd, TXN_FAIL)
+    txn_fail(fd)
     fails("T8b: so does KBROKER_IOC_TXN_FAIL", errno.ECANCELED, txn_commit, txn)
     txn = txn_begin(fd)
     for _ in range(2):
