@@ -87,6 +87,8 @@ def examples():
            "cat.jpg is retried: the disk is busy", "resizing cat.jpg",
            "cancelled: True", "serving two coffees", "serving one tea", "serving one cake",
            "booking 7.00", "booking 4.50", "booking 2.00"])
+    equal("each order has one receipt", stored("receipts"),
+          [b"thank you for " + order for order in (b"two coffees", b"one tea", b"one cake")])
     say(comes_true(lambda: os.path.exists(f"{DEV}/dlq.jobs.thumbnails/0") and stored("dlq.jobs.thumbnails") == [b"notes.txt"]),
         "the rejected job is a dead letter")
     equal("the page lists all exceptions", set(re.findall(r"^``(\w+)`` +[A-Zl]", page.split("\nErrors\n")[1], re.M)),

@@ -131,6 +131,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "kbroker_member_open": (c_int, POINTER(c_void_p), c_char_p, c_char_p, POINTER(MemberConfig)),
     "kbroker_member_poll": (c_int, c_void_p, POINTER(Message), c_int),
     "kbroker_member_commit": (c_int, c_void_p),
+    "kbroker_member_join": (c_int, c_void_p, c_int),
+    "kbroker_member_rewind": (c_int, c_void_p, c_int32, c_int64),
     "kbroker_member_fd": (c_int, c_void_p),
     "kbroker_member_away": (c_int, c_void_p),
     "kbroker_member_rejoin": (c_int, c_void_p),

@@ -162,8 +162,12 @@ class Reader(Client, Generic[Item]):
     def _wind_up(self) -> None:
         """stop() has ended a loop. This runs in a thread."""
 
+    def _is_occupied(self) -> bool:
+        """Whether another thread has to finish before the next record can be taken."""
+        return bool(self._slow_callers)
+
     def _try(self) -> Item | None:
-        if self._stopped or self._slow_callers:
+        if self._stopped or self._is_occupied():
             self._handle.check()
             if not self._health.asking:
                 self._busy_at = time.monotonic()
@@ -174,7 +178,7 @@ class Reader(Client, Generic[Item]):
         return self._locked(self._function("away")) != 0
 
     async def _atry(self) -> Item | None:
-        if self._rejoins and not self._slow_callers and self._is_away():
+        if self._rejoins and not self._is_occupied() and self._is_away():
             # The library would otherwise wait for the group's coordinator in this thread.
             result = await _waiting.acall(lambda: self._locked_for_long(self._function("rejoin")))
             if result == -errno.EAGAIN:
@@ -209,7 +213,7 @@ class Reader(Client, Generic[Item]):
                 self._bell.clear()
                 if self._stopped or (seconds := left()) <= 0:
                     return
-                if self._slow_callers:
+                if self._is_occupied():
                     yield [bell], min(seconds, _waiting.PAUSE)
                 else:
                     yield [bell, self._fd], min(seconds, _LOOK_UP)

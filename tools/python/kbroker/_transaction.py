@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Transactions of producers."""
+"""Transactions of producers and members."""
 from __future__ import annotations
 
 import contextlib
@@ -11,6 +11,7 @@ from . import _errors, _waiting
 from ._client import failure
 from ._handle import Closed, Handle, descriptor
 from ._library import library, milliseconds, repeat
+from ._member import Member
 from ._producer import Producer
 from ._receipt import Outcome
 
@@ -26,10 +27,19 @@ class Transaction:
     The end of the block commits, and an exception in the block aborts. If the commit raises an
     error with perhaps_stored, it may still take effect. The broker aborts the transaction if it is
     still open timeout seconds after its first write; the default is one minute.
+
+    The others can also be members of groups. A member's last record before the block, unless it
+    was committed, and its records within the block count as consumed only if the transaction
+    commits. Otherwise the member gets them again.
     """
 
-    def __init__(self, producer: Producer, *others: Producer, timeout: float | None = None) -> None:
-        self._producers = list(dict.fromkeys((producer, *others)))
+    def __init__(self, producer: Producer, *others: Producer | Member,
+                 timeout: float | None = None) -> None:
+        if isinstance(producer, Member):
+            raise TypeError("the first argument of a transaction must be a Producer")
+        self._parties = list(dict.fromkeys((producer, *others)))
+        self._producers = [party for party in self._parties if not isinstance(party, Member)]
+        self._members = [party for party in self._parties if isinstance(party, Member)]
         self._timeout_ms = milliseconds("timeout", timeout)
         # After an interruption, the abort must wait for the begin.
         self._lock = threading.Lock()
@@ -87,15 +97,15 @@ class Transaction:
             self._abort()
 
     def _claim(self) -> bool:
-        for producer in self._producers:
-            producer._handle.check()
-            if producer._is_leaving():
+        for party in self._parties:
+            party._handle.check()
+            if party._is_leaving():
                 return False
-            if producer._transaction:
-                raise RuntimeError(f"{producer._name} is in a transaction already")
+            if party._transaction:
+                raise RuntimeError(f"{party._name} is in a transaction already")
         self._wanted, self._left, self._outcome = True, False, Outcome()
-        for producer in self._producers:
-            producer._transaction = self
+        for party in self._parties:
+            party._transaction = self
         return True
 
     def _drain(self) -> None:
@@ -116,6 +126,10 @@ class Transaction:
                 return
             for producer in self._producers:
                 self._join(producer)
+            assert self._handle
+            with self._handle as fd:
+                for member in self._members:
+                    member._join(fd)
             self._active = True
 
     def _join(self, producer: Producer) -> None:
@@ -149,7 +163,7 @@ class Transaction:
             self._abort(result)
 
     def _abort(self, result: int = -errno.ECANCELED) -> None:
-        """Abort the transaction unless it was committed, and take the producers out of it."""
+        """Abort the transaction unless it was committed, and take its parties out of it."""
         with self._lock:
             self._wanted = self._active = False
             self._outcome.result = result
@@ -163,5 +177,7 @@ class Transaction:
                             repeat(library().kbroker_producer_abort, pointer, fd)
                         # Records that still waited have failed with the transaction.
                         producer._outbox.take_failure()
+            for member in self._members:
+                member._leave()
             for producer in self._producers:
                 producer._transaction = None
