@@ -100,11 +100,12 @@ int kbroker_producer_abort(struct kbroker_producer *producer, int transaction);
  *		transaction = kbroker_producer_begin(producer, 0);
  *		if (transaction < 0 || kbroker_member_join(member, transaction))
  *			exit(1);
- *		if (kbroker_member_poll(member, &order, -1) == 1)
+ *		polled = kbroker_member_poll(member, &order, -1);
+ *		if (polled == 1)
  *			kbroker_producer_send(producer, bill(&order), NULL);
  *		err = kbroker_producer_commit(producer, transaction);
  *		close(transaction);
- *	} while (!err);
+ *	} while (polled == 1 && !err);
  *
  * Whatever a commit returns, the member continues behind the last transaction that took effect.
  * A call that fails changes nothing: a member that is in no transaction then counts its last
