@@ -90,7 +90,8 @@ def keys(name):
     produce("keys.wanted", *({"key": str(n), "payload": str(n)} for n in range(20)))
     ends("lines can get keys", drain(name, "--output-format json --partitioner murmur2",
                                      """sed 's/.*/{"key": "&", "payload": "&"}/'"""), 0)
-    equal("which choose the partitions as for a producer", [values("keys.out", p) for p in range(3)],
+    equal("which choose the partitions as for a producer",
+          [values("keys.out", p) for p in range(3)],
           [values("keys.wanted", p) for p in range(3)])
 
 
@@ -109,6 +110,7 @@ def grep(name):
 
 def refusals(name):
     outputs(name)
+    kbroker("group", "reset-offsets", "q", "--queue", "--topic", name, "--to-earliest")
     for words, status, cause in (
             ("refusals refusals -G g cat", 2, "cycle"),
             ("refusals refusals.out -G g --dead-letters refusals cat", 2, "cycle"),
@@ -117,6 +119,7 @@ def refusals(name):
             ("refusals refusals.out -G g --timeout 30 cat", 2, "needs a unit"),
             ("refusals refusals.out -G g --success 256 cat", 2, "--success"),
             ("refusals refusals.out -G g --partitioner crc32 cat", 2, "lines have no keys"),
+            ("refusals refusals.out -G q cat", 1, "is a queue"),
             ("refusals missing -G g cat", 1, "kbroker topic create missing"),
             ("refusals __consumer_offsets -G g cat", 1, "only the broker writes"),
             ("refusals refusals.out -G g no-such-program", 127, "cannot run no-such-program")):

@@ -84,7 +84,7 @@ def passing(name):
     outputs(name)
     put(name, *numbered(4))
     ends("a failure that does not repeat blames no record",
-         drain(name, "DEAD", f"cat; ! mkdir {DIR}/once 2>/dev/null"), 0, "succeeded when it ran")
+         drain(name, "DEAD", f"cat; ! mkdir {DIR}/once 2>/dev/null"), 0, "succeeded on a retry")
     put(name, b"alone")
     ends("nor does a kill with a single record",
          drain(name, "DEAD", f"cat; ! mkdir {DIR}/killed 2>/dev/null || kill $$"), 0, "signal 15")

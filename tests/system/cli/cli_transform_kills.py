@@ -4,8 +4,9 @@
 import os
 import random
 import signal
+from pathlib import Path
 
-from device_lib import DIR, kbroker
+from device_lib import DIR, kbroker, topic
 from queue_lib import numbered, put, run_parts
 from tap import equal, say
 from transform_lib import described, drain, outputs, shell, values
@@ -16,12 +17,17 @@ from work_lib import ends, is_dead, says
 STUCK = "cat; echo $$ >&2; exec sleep 600"
 
 
+def has_transaction(pid):
+    return f"\t{pid}\t" in kbroker("transaction", "list")
+
+
 def signals(name):
     outputs(name)
     put(name, b"a")
     for number, status in (signal.SIGTERM, 0), (signal.SIGKILL, -9):
         transform = shell(name, "-q", STUCK)
         pid = int(transform.stderr.readline())
+        say(has_transaction(transform.pid), "a busy transform has a transaction")
         transform.send_signal(number)
         ends(f"{number.name} ends a busy transform", transform, status)
         say(comes_true(lambda: is_dead(pid)), "and its command")
@@ -41,7 +47,7 @@ def copies(name):
 
     first = shell(name, "", "sed s/^/first/")
     equal("one copy has all partitions", both(1), [b"first"] * 2)
-    say(comes_true(lambda: "Ongoing" not in kbroker("transaction", "list")),
+    say(comes_true(lambda: not has_transaction(first.pid)),
         "an idle copy has no open transaction")
     second = shell(name, "", "sed s/^/second/")
     wait_for(lambda: len(set(described(name, "pid"))) == 2)
@@ -89,7 +95,7 @@ def kills(name):
 def restart(name):
     outputs(name)
     hold = f"{DIR}.hold"
-    transform = shell(name, "", f"if rmdir {hold} 2>/dev/null; then {STUCK}; fi; cat")
+    transform = shell(name, "--timeout 10m", f"if rmdir {hold} 2>/dev/null; then {STUCK}; fi; cat")
     say(says(transform, "created group"), "a transform runs")
 
     def interrupt(value, *words):
@@ -112,4 +118,37 @@ def restart(name):
     ends("SIGTERM ends it", transform, 0)
 
 
-run_parts(signals, copies, kills, restart)
+def deleted(name):
+    outputs(name)
+    transform = shell(name, "", "cat")
+    says(transform, "created group")
+    kbroker("topic", "delete", f"{name}.out")
+    put(name, b"a")
+    say(says(transform, "waiting for topic deleted.out"), "it waits for an output that was deleted")
+    topic(f"{name}.out")
+    equal("and continues when that is back", wait_for(lambda: values("deleted.out")), [b"a"])
+    transform.terminate()
+    transform.communicate(timeout=60)
+
+
+def retention(name):
+    outputs(name)
+    put(name, b"a", b"b", b"c")
+    kbroker("group", "reset-offsets", name, "--topic", name, "--to-offset", "1")
+    kbroker("partition", "delete-records", name, "0", "--offset", "2")
+    ends("records that were deleted unread are reported", drain(name, "", "cat"), 0,
+         "retention has deleted records", "--hold")
+    transform = shell(name, "--batch-records 1", "cat; echo $$ >&2; kill -STOP $$")
+    put(name, b"d", b"e", b"f")
+    pid = int(transform.stderr.readline())
+    kbroker("partition", "delete-records", name, "0", "--offset", "5")
+    wait_for(lambda: ") T " in Path(f"/proc/{pid}/stat").read_text(encoding="ascii"))
+    os.kill(pid, signal.SIGCONT)
+    say(says(transform, "retention has deleted records"), "also while the transform runs")
+    transform.terminate()
+    transform.communicate(timeout=60)
+    drain(name, "", "cat").communicate(timeout=60)
+    equal("and the rest is transformed", values("retention.out"), [b"c", b"d", b"f"])
+
+
+run_parts(signals, copies, kills, restart, deleted, retention)

@@ -13,7 +13,8 @@ bool kb_rec_from_message(struct kb_rec *rec, const struct kbroker_message *messa
 
 	if ((size_t)message->headers_count * 2 > headers->room) {
 		headers->room = (size_t)message->headers_count * 2;
-		headers->parts = kb_realloc(headers->parts, headers->room * sizeof(*headers->parts));
+		headers->parts = kb_realloc(headers->parts,
+					    headers->room * sizeof(*headers->parts));
 	}
 	for (i = 0; i < message->headers_count; i++) {
 		if (kbroker_header_next(message, &pos, &header) != 1)

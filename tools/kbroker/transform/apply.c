@@ -44,7 +44,8 @@ static bool run_lines(struct kb_apply *apply, const struct kb_slice *slice, bool
 	if (!len || kb_pile_find_no_line(slice->pile, slice->from, slice->from + 1) > slice->from)
 		return kb_runner_run(&apply->runner, text, len, quiet, fault);
 	kb_fault_set(fault, KB_FAULT_INPUT, "the value %s, so it cannot be a line",
-		     kb_pile_get(slice->pile, slice->from).value ? "contains a newline" : "is null");
+		     kb_pile_get(slice->pile, slice->from).value ?
+		     "contains a newline" : "is null");
 	return kb_fault_hint(fault, "'--format json' passes any record to the command");
 }
 
@@ -96,7 +97,7 @@ static bool take_lines(struct kb_apply *apply, int32_t partition, struct kb_faul
 	bool ended = output->bytes[output->len - 1] == '\n';
 
 	if (!ended && !apply->told_newline)
-		kb_warn("the command's last line has no newline; it becomes a record, but check that the command does not join records");
+		kb_warn("the command's last line has no newline; it is taken as a whole record");
 	apply->told_newline |= !ended;
 	text.partition = partition;
 	text.value = output->bytes;
@@ -119,8 +120,18 @@ static bool take_record(void *arg, const struct kb_rec *rec, const char *text, s
 	if (rec->timestamp != KB_JSON_NO_TIME)
 		message.timestamp = rec->timestamp;
 	if (rec->headers_count && !kb_rec_encode_headers(rec, &message, &parse->headers))
-		return kb_fault_set(parse->fault, KB_FAULT_OUTPUT, "a header of the output is too long");
+		return kb_fault_set(parse->fault, KB_FAULT_OUTPUT, "an output header is too long");
 	return kb_outbox_add(parse->outbox, &message, parse->fault);
+}
+
+static void blame_syntax(const struct kb_split *split, struct kb_fault *fault)
+{
+	/* The parser's advice can be about an option of "produce". */
+	const char *end = strstr(split->why, "; without --input") ?: strchr(split->why, 0);
+
+	kb_fault_set(fault, KB_FAULT_OUTPUT, "line %" PRIu64 " of the command's output: %.*s",
+		     split->line, (int)(end - split->why), split->why);
+	kb_fault_hint(fault, "with '--output-format lines', each line of output is a value");
 }
 
 static bool take_json(struct kb_apply *apply, int32_t partition, struct kb_fault *fault)
@@ -133,15 +144,8 @@ static bool take_json(struct kb_apply *apply, int32_t partition, struct kb_fault
 	kb_json_reader_init(&reader, KB_JSON_BYTES_MAX(output->len), take_record, &parse);
 	good = kb_split_feed(&reader.split, output->bytes, output->len) &&
 	       kb_split_end(&reader.split);
-	if (reader.split.why) {
-		/* The parser's advice after a semicolon can be for the options of "produce". */
-		const char *why = reader.split.why, *advice = strstr(why, "; without --input");
-
-		kb_fault_set(fault, KB_FAULT_OUTPUT, "in line %" PRIu64 " of the command's output, %.*s",
-			     reader.split.line, (int)(advice ? (size_t)(advice - why) : strlen(why)),
-			     why);
-		kb_fault_hint(fault, "with '--output-format lines', each line of output is a value");
-	}
+	if (reader.split.why)
+		blame_syntax(&reader.split, fault);
 	kb_split_release(&reader.split);
 	free(parse.headers);
 	return good;

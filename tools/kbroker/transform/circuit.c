@@ -76,8 +76,8 @@ static int rehearse(struct kb_circuit *circuit)
 		  close_transaction(circuit);
 
 	if (err == -EOPNOTSUPP)
-		return kb_fail(err, "run 'kbroker upgrade', and in a cluster 'kbroker cluster upgrade'",
-			       "this broker cannot commit a group's offsets in a device transaction yet");
+		return kb_fail(err, "run 'kbroker upgrade', or 'kbroker cluster upgrade'",
+			       "the broker or its cluster is too old for transforms");
 	return err ? kb_fail_errno(-err, "cannot consume in a transaction") : KB_OK;
 }
 

@@ -76,7 +76,8 @@ static int read_limits(struct kb_transform_options *options)
 	return kb_opt_s64("batch-records", 1, INT32_MAX, &options->batch_records) ?:
 	       kb_opt_size("batch-bytes", 1, 256 << 20, &options->batch_bytes) ?:
 	       kb_arg_span("--linger", kb_opt_get("linger"), 0, INT32_MAX, &options->linger_ms) ?:
-	       kb_arg_span("--timeout", kb_opt_get("timeout"), 1, INT32_MAX, &options->timeout_ms) ?:
+	       kb_arg_span("--timeout", kb_opt_get("timeout"), 1, INT32_MAX,
+			   &options->timeout_ms) ?:
 	       kb_arg_span("--idle", kb_opt_get("idle"), 1, INT32_MAX, &options->idle_ms);
 }
 
@@ -85,13 +86,14 @@ static int check_names(const struct kb_transform_options *options)
 	const char *dead = options->dead_letters ?: "";
 
 	if (!options->group)
-		return kb_usage("--group is missing: give each transform a name of its own, and all of its copies the same one");
+		return kb_usage("--group is missing: give each transform a name of its own");
 	if (!*options->group || strlen(options->group) > KBROKER_GROUP_NAME_MAX)
-		return kb_usage("--group: the name must have 1 to %d bytes", KBROKER_GROUP_NAME_MAX);
+		return kb_usage("--group: the name must have 1 to %d bytes",
+				KBROKER_GROUP_NAME_MAX);
 	if (kb_check_topic(options->input) || kb_check_topic(options->output))
 		return KB_USAGE;
 	if (!strcmp(options->input, options->output) || !strcmp(options->input, dead))
-		return kb_usage("topic %s is both read and written: in this cycle, the transform would read its own records for ever",
+		return kb_usage("topic %s is both read and written, which is an endless cycle",
 				options->input);
 	if (!strcmp(options->output, dead))
 		return kb_usage("--dead-letters: topic %s is the output; use another topic", dead);

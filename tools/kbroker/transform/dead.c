@@ -24,15 +24,19 @@ static void add_number(struct kb_spool *headers, const char *name, int64_t numbe
 	add_text(headers, name, text);
 }
 
+static void add_string(struct kb_spool *spool, char *text)
+{
+	kb_spool_add(spool, text, strlen(text) + 1);
+	free(text);
+}
+
 static void add_note(struct kb_dead *dead, const char *topic, const struct kbroker_message *record,
 		     const struct kb_fault *cause)
 {
-	char *note = kb_asprintf("record %s/%" PRId32 "/%" PRId64 " is now a dead letter in topic %s: %s%s%s",
-				 topic, record->partition, record->offset, dead->outbox.dev.topic,
-				 cause->why, *cause->hint ? "; " : "", cause->hint);
-
-	kb_spool_add(&dead->notes, note, strlen(note) + 1);
-	free(note);
+	add_string(&dead->notes, kb_asprintf("%s/%" PRId32 "/%" PRId64, topic, record->partition,
+					     record->offset));
+	add_string(&dead->notes, kb_asprintf("%s%s%s", cause->why, *cause->hint ? "; " : "",
+					     cause->hint));
 }
 
 bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
@@ -64,10 +68,16 @@ bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *option
 
 void kb_dead_finish(struct kb_dead *dead, bool committed)
 {
-	size_t at;
+	const char *name, *cause;
+	size_t at = 0;
 
-	for (at = 0; committed && at < dead->notes.len; at += strlen(dead->notes.bytes + at) + 1)
-		kb_warn("%s", dead->notes.bytes + at);
+	while (committed && at < dead->notes.len) {
+		name = dead->notes.bytes + at;
+		cause = name + strlen(name) + 1;
+		at += strlen(name) + strlen(cause) + 2;
+		kb_warn("record %s is now a dead letter in topic %s: %s", name,
+			dead->outbox.dev.topic, cause);
+	}
 	free(dead->notes.bytes);
 	dead->notes = (struct kb_spool){ 0 };
 	kb_pile_free(&dead->outbox.held);

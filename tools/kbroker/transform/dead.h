@@ -9,14 +9,14 @@
 /**
  * struct kb_dead - the dead letters of a batch
  * @outbox: their topic
- * @notes: a warning for each, with its terminating zero, which waits for the commit
+ * @notes: two strings for each, its name and its cause, for the warnings after the commit
  */
 struct kb_dead {
 	struct kb_outbox outbox;
 	struct kb_spool notes;
 };
 
-/* Adds the letter for @record, which failed with @cause. Otherwise it sets @refusal, and is false. */
+/* Adds the letter of @record, which failed with @cause. Otherwise it sets @refusal, and fails. */
 bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
 		 const struct kbroker_message *record, const struct kb_fault *cause,
 		 struct kb_fault *refusal);

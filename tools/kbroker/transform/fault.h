@@ -6,7 +6,7 @@
 #include "kbroker.h"
 
 /**
- * enum kb_fault_kind - what has happened; the kinds after KB_FAULT_TOPIC are not due to records
+ * enum kb_fault_kind - the outcome; the kinds after KB_FAULT_TOPIC are not due to records
  * @KB_FAULT_NONE: the command has succeeded, and its output is valid
  * @KB_FAULT_STATUS: it has ended with a status that is no success
  * @KB_FAULT_SIGNAL: a signal has killed it
@@ -35,7 +35,7 @@ enum kb_fault_kind {
 
 /**
  * struct kb_fault - the result of a run
- * @kind: what has happened
+ * @kind: the outcome
  * @number: the status of KB_FAULT_STATUS, or the errno of KB_FAULT_START
  * @why: the cause, as a clause
  * @hint: a remedy, or ""

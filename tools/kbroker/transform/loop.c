@@ -16,11 +16,9 @@
 #include <kbroker/error.h>
 
 #include "cli/first_error.h"
-#include "groups/groups.h"
 #include "groups/hold.h"
-#include "kernel/objects.h"
 #include "lib/comeback.h"
-#include "lib/member.h"
+#include "transform/inquiry.h"
 #include "transform/loop.h"
 #include "transform/sift.h"
 #include "work/loop.h"
@@ -155,34 +153,11 @@ static void start_failed(struct transform *t, int err)
 
 /* ---- opening ---- */
 
-/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
-static bool is_new_group(const char *group)
+static void warn_of_loss(const struct kb_transform_options *options)
 {
-	struct kb_groups groups;
-	struct kb_nl nl;
-	int err;
-
-	if (kb_nl_connect(&nl))
-		return false;
-	err = kb_groups_load(&nl, group, false, &groups);
-	kb_groups_free(&groups);
-	kb_nl_close(&nl);
-	return err == -ENOENT;
-}
-
-static bool has_append_time(const char *topic)
-{
-	struct kb_nl nl;
-	char *type;
-	bool has;
-
-	if (kb_nl_connect(&nl))
-		return false;
-	type = kb_config_value(&nl, topic, "message.timestamp.type");
-	has = type && !strcmp(type, "LogAppendTime");
-	free(type);
-	kb_nl_close(&nl);
-	return has;
+	kb_warn("retention has deleted records of topic %s before group %s read them%s",
+		options->input, options->group,
+		options->hold ? "" : "; --hold makes it wait for the group");
 }
 
 /* The group's offsets are restored last, so an earlier start would repeat all output. */
@@ -218,7 +193,7 @@ static void open_failed(struct transform *t)
 static void open_circuit(struct transform *t)
 {
 	const struct kb_transform_options *options = t->options;
-	bool is_new;
+	struct kb_inquiry facts;
 	int ret;
 
 	kb_poll(NULL, 0, t->pause_ms);
@@ -226,7 +201,13 @@ static void open_circuit(struct transform *t)
 		t->pause_ms = KBL_COMEBACK_MS;
 		return;
 	}
-	is_new = is_new_group(options->group);
+	facts = kb_inquire(options);
+	if (facts.is_queue) {
+		finish(t, kb_fail(EBUSY, "choose another name",
+				  "group %s is a queue, and a transform needs a consumer group",
+				  options->group));
+		return;
+	}
 	kb_errors_mute(true);
 	ret = kb_circuit_open(t->circuit);
 	kb_errors_mute(false);
@@ -237,10 +218,13 @@ static void open_circuit(struct transform *t)
 	/* A topic that was created again has no hold. Its records are read even if that fails. */
 	if (options->hold && t->opened)
 		kb_hold_add(options->input, options->group);
-	if (is_new)
+	if (facts.overtaken)
+		warn_of_loss(options);
+	/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
+	if (facts.is_new && !t->opened)
 		kb_remark("created group %s, which begins with the oldest record of topic %s",
 			  options->group, options->input);
-	t->sift.apply.append_time = options->json_in && has_append_time(options->input);
+	t->sift.apply.append_time = facts.append_time;
 	t->opened = true;
 }
 
@@ -257,9 +241,7 @@ static int take(struct transform *t, int64_t until)
 
 	while ((ret = kbroker_member_poll(member, &message, 0)) <= 0) {
 		if (ret == -EPIPE)
-			kb_warn("retention has deleted records of topic %s before group %s read them%s",
-				t->options->input, t->options->group,
-				t->options->hold ? "" : "; --hold makes it wait for the group");
+			warn_of_loss(t->options);
 		else if (ret && ret != -EINTR)
 			return ret;
 		left = until - kb_mono_ms();
@@ -287,7 +269,7 @@ static int check_idle(struct transform *t)
 	return MIN(state, 0);
 }
 
-/* Waits for the first record of a batch. Returns 1, 0 if the transform ends, or a negative errno. */
+/* Waits for the first record of a batch. Returns 1, 0 at the exit, or a negative errno. */
 static int take_first(struct transform *t)
 {
 	int64_t until = t->options->idle_ms ? kb_mono_ms() + t->options->idle_ms : KB_NEVER;
@@ -349,6 +331,7 @@ static void process(struct transform *t)
 	int err = 0;
 
 	t->sift.apply.runner.transaction = t->circuit->transaction;
+	t->sift.apply.runner.member = kbroker_member_fd(t->circuit->member);
 	end = kb_sift_run(&t->sift, &t->intake);
 	/* The lanes are finished in order, so the first one shows whether any record is. */
 	if (t->intake.lanes[0].done) {

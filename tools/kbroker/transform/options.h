@@ -10,7 +10,7 @@
 #define KB_SAME_PARTITION	(-1)
 
 /**
- * struct kb_transform_options - what the user has asked for
+ * struct kb_transform_options - the arguments and options
  * @input: the topic that is read
  * @output: the topic that is written
  * @dead_letters: the topic for bad records, or NULL

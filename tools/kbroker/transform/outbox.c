@@ -2,7 +2,6 @@
 /* A topic that is written, and its waiting records; see outbox.h. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -193,7 +192,7 @@ static void count_partitions(struct kb_outbox *outbox)
 	uint32_t partitions = kbroker_producer_partitions(outbox->producer);
 
 	if (outbox->partitions && partitions != outbox->partitions)
-		kb_warn("topic %s now has %" PRIu32 " partitions, so later records may go to other partitions than earlier ones",
+		kb_warn("topic %s now has %u partitions, so the output may move to others",
 			outbox->dev.topic, partitions);
 	outbox->partitions = partitions;
 }

@@ -9,7 +9,7 @@
 #include "groups/letters.h"
 #include "transform/proof.h"
 
-/* After so many bad records in a row, the success of an earlier one proves nothing any more. */
+/* After this many bad records in a row, the success of an earlier one proves nothing any more. */
 #define BLAMED_MAX	100
 /* How many later records are tried, and how many earlier offsets; half of those can be markers. */
 #define LATER_MAX	16
@@ -48,7 +48,7 @@ static bool is_over(const struct search *search)
 
 static bool succeeds(struct search *search, const struct kb_pile *pile, size_t index)
 {
-	const struct kb_slice slice = { pile, index, index + 1, kb_pile_get(pile, index).partition };
+	struct kb_slice slice = { pile, index, index + 1, kb_pile_get(pile, index).partition };
 
 	if (is_over(search))
 		return false;

@@ -105,12 +105,13 @@ static void drain(struct run *run, struct kb_spool *output)
 /* Waits for one event, and moves bytes. Returns false if the run has become useless. */
 static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 {
-	enum { INPUT, OUTPUT, CHILD, TRANSACTION };
+	enum { INPUT, OUTPUT, CHILD, TRANSACTION, MEMBER };
 	struct pollfd fds[] = {
 		[INPUT] = { run->in[1], POLLOUT },
 		[OUTPUT] = { run->out[0], POLLIN },
 		[CHILD] = { runner->children.ended, POLLIN },
 		[TRANSACTION] = { runner->transaction },
+		[MEMBER] = { runner->member },
 	};
 
 	kb_poll(fds, ARRAY_SIZE(fds), timeout_ms);
@@ -121,7 +122,7 @@ static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 	if (fds[CHILD].revents)
 		while (kb_children_reap(&runner->children) >= 0)
 			;
-	return !kb_interrupted() && !fds[TRANSACTION].revents;
+	return !kb_interrupted() && !fds[TRANSACTION].revents && !fds[MEMBER].revents;
 }
 
 static bool judge_exit(const struct kb_runner *runner, int status, struct kb_fault *fault)
@@ -135,10 +136,9 @@ static bool judge_exit(const struct kb_runner *runner, int status, struct kb_fau
 	kb_fault_set(fault, KB_FAULT_STATUS, "the command ended with status %d", status);
 	fault->number = status;
 	if (status == 1 && !runner->output.len)
-		kb_fault_hint(fault,
-			      "if status 1 is no failure, as when grep has no match, add '--success 1'");
+		kb_fault_hint(fault, "if that only means no match, as for grep, add '--success 1'");
 	else if (status == 126 || status == 127)
-		kb_fault_hint(fault, "that status means that a program is missing or not executable");
+		kb_fault_hint(fault, "a program is missing, or is not executable");
 	return false;
 }
 
@@ -150,17 +150,20 @@ static bool judge_input(const struct run *run, struct kb_fault *fault)
 	if (!run->left && !unread)
 		return true;
 	kb_fault_set(fault, KB_FAULT_UNREAD, "the command ended without reading all of its input");
-	return kb_fault_hint(fault, "it gets the records on its standard input, and must read them");
+	return kb_fault_hint(fault, "it must read the records from its standard input");
 }
 
 static bool time_out(const struct kb_runner *runner, struct kb_fault *fault)
 {
 	char span[24];
 
-	kb_fault_set(fault, KB_FAULT_TIMEOUT, "the command timed out after %s%s",
-		     kb_human_span(runner->options->timeout_ms, span),
-		     runner->children.list[SLOT].exited ?
-		     ", because a background process kept its output open" : "");
+	kb_human_span(runner->options->timeout_ms, span);
+	if (runner->children.list[SLOT].exited) {
+		kb_fault_set(fault, KB_FAULT_TIMEOUT,
+			     "a background process kept the command's output open for %s", span);
+		return kb_fault_hint(fault, "redirect the output of that process");
+	}
+	kb_fault_set(fault, KB_FAULT_TIMEOUT, "the command timed out after %s", span);
 	return kb_fault_hint(fault, "--timeout gives it more time");
 }
 
@@ -180,7 +183,7 @@ static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fa
 		if (runner->output.len > runner->output_max) {
 			kb_fault_set(fault, KB_FAULT_FLOOD, "the command wrote more than %s",
 				     kb_human_bytes(runner->output_max, size));
-			return kb_fault_hint(fault, "a run may write %d times --batch-bytes",
+			return kb_fault_hint(fault, "the limit is %d times --batch-bytes",
 					     OUTPUT_PER_INPUT);
 		}
 		if (child->exited && !judge_exit(runner, child->status, fault))

@@ -13,6 +13,7 @@
  * @options: the command line
  * @children: its process
  * @transaction: a descriptor whose POLLHUP or POLLERR ends a run
+ * @member: another one, which reports the end of the input or of its broker
  * @output: the standard output of the last run
  * @output_max: the most bytes that a run may write
  * @took_ms: the duration of the last run
@@ -21,6 +22,7 @@ struct kb_runner {
 	const struct kb_transform_options *options;
 	struct kb_children children;
 	int transaction;
+	int member;
 	struct kb_spool output;
 	size_t output_max;
 	int64_t took_ms;

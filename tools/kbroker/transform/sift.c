@@ -26,7 +26,6 @@
  * @suspects: the index after the records that have failed together
  * @attempts: how often the next record has failed alone
  * @first: the first failure of the suspects
- * @first_count: the number of records in that run
  */
 struct walk {
 	struct kb_lane *lane;
@@ -34,7 +33,6 @@ struct walk {
 	size_t suspects;
 	int attempts;
 	struct kb_fault first;
-	size_t first_count;
 };
 
 static bool is_grep(const char *program)
@@ -60,10 +58,8 @@ static void acquit(struct kb_sift *sift, const struct walk *walk)
 	if (now < sift->warn_at)
 		return;
 	sift->warn_at = now + WARN_MS;
-	kb_warn("%s for %zu record%s of partition %s/%" PRId32 ", but succeeded when it ran again%s",
-		walk->first.why, walk->first_count, walk->first_count == 1 ? "" : "s",
-		sift->apply.runner.options->input, walk->lane->partition,
-		walk->first_count == 1 ? "" : " with fewer at a time");
+	kb_warn("a run for partition %s/%d failed, but its records succeeded on a retry: %s",
+		sift->apply.runner.options->input, walk->lane->partition, walk->first.why);
 }
 
 static void advance(struct kb_sift *sift, struct walk *walk, const struct kb_slice *slice)
@@ -86,7 +82,6 @@ static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slic
 	sift->failed = true;
 	if (slice->from >= walk->suspects) {
 		walk->first = sift->fault;
-		walk->first_count = count;
 		walk->suspects = slice->to;
 	}
 	walk->step = howmany(count, is_slow(&sift->fault) ? SLOW_PARTS : 2);
@@ -196,16 +191,20 @@ static int report_bad(const struct kb_sift *sift, const char *name, const struct
 	const char *remedy = refusal ? refusal->hint : sift->fault.hint;
 	const struct kbroker_message *bad = &sift->culprit;
 	const char *gap = kb.json ? "; " : "\n  ";
-	char *hint;
+	char *show, *skip, *hint;
 
-	hint = kb_asprintf("%s%s'kbroker consume %s -p %" PRId32 " -o %" PRId64 " -c 1' shows the record%s%s'kbroker group reset-offsets %s --topic %s:%" PRId32 " --to-offset %" PRId64 "'",
-			   remedy, *remedy ? gap : "", options->input, bad->partition, bad->offset,
-			   gap, refusal ? "to skip it, run " :
-			   "to skip it, add '--dead-letters TOPIC', or run ",
+	show = kb_asprintf("'kbroker consume %s -p %d -o %" PRId64 " -c 1'", options->input,
+			   bad->partition, bad->offset);
+	skip = kb_asprintf("'kbroker group reset-offsets %s --topic %s:%d --to-offset %" PRId64 "'",
 			   options->group, options->input, bad->partition, bad->offset + 1);
+	hint = kb_asprintf("%s%s%s shows the record%sto skip it, %srun %s", remedy,
+			   *remedy ? gap : "", show, gap,
+			   refusal ? "" : "add '--dead-letters TOPIC', or ", skip);
 	kb_fail(0, hint, "stopped at record %s: %s%s%s", name, sift->fault.why,
 		refusal ? "; it cannot be a dead letter, since " : "", refusal ? refusal->why : "");
 	free(hint);
+	free(skip);
+	free(show);
 	return EX_DATAERR;
 }
 
@@ -218,13 +217,13 @@ int kb_sift_report(const struct kb_sift *sift, enum kb_sift_end end)
 
 	if (end == KB_SIFT_NO_MATCH)
 		return kb_fail(0, "add '--success 1' to accept that status",
-			       "stopped because %s ended with status 1, as it does if no line matches",
+			       "stopped: %s ended with status 1, as it does if no line matches",
 			       options->argv[0]);
 	name = kb_asprintf("%s/%" PRId32 "/%" PRId64, options->input, sift->culprit.partition,
 			   sift->culprit.offset);
 	if (end == KB_SIFT_BROKEN)
 		status = kb_fail(0, *fault->hint ? fault->hint :
-				 "check the command; the transform continues there when it is restarted",
+				 "correct the command, and start the transform again",
 				 "stopped at record %s, because every record fails: %s", name,
 				 fault->why);
 	else
