@@ -38,12 +38,6 @@ static noinline bool kbr_client_fails(const struct kbr_client *client, enum kbr_
 	return false;
 }
 
-static bool kbr_client_fails_topic(const struct kbr_client *client, enum kbr_acl_operation operation,
-				   const char *name)
-{
-	return kbr_client_fails(client, operation, KBR_ACL_TOPIC, name, strlen(name));
-}
-
 /* Ask the ACLs. @granted: the principal is mapped to a Unix user to whom the topic's mode allows this. */
 static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_operation operation,
 			      enum kbr_acl_resource resource, const char *name, s32 len, bool granted)
@@ -75,9 +69,60 @@ static bool kbr_client_asks_cluster(const struct kbr_client *client,
 			       strlen(KBR_CLUSTER_NAME));
 }
 
+/* Does @client need ACLs that allow its requests? */
 static bool kbr_client_uses_acls(const struct kbr_client *client)
 {
-	return client->needs_acls || kbr_access_uses_acls(client->broker);
+	return client->needs_acls || (kbr_access_uses_acls(client->broker) && !client->process);
+}
+
+/*
+ * Does an ACL deny @operation to a principal that is mapped to the user of @cred, or without one
+ * to the user's default principal? A process has no address, so only ACLs for all hosts count.
+ */
+static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *broker,
+				  enum kbr_acl_operation operation, enum kbr_acl_resource resource,
+				  const struct kbr_str *name)
+{
+	char principal[KBR_ACL_PRINCIPAL_MAX + 1] = KBR_USER_PREFIX;
+	struct kbr_acl_query query = {
+		.principal = principal,
+		.host = "",
+		.operation = operation,
+		.resource = resource,
+		.name = *name,
+		.granted = true,
+	};
+	char *user = principal + strlen(KBR_USER_PREFIX);
+	bool mapped = false;
+
+	if (!kbr_access_uses_acls(broker) || kbr_access_is_root(cred))
+		return false;
+	while (kbr_mapping_next_of(broker, cred->fsuid, user)) {
+		if (!kbr_acl_allows(broker, &query))
+			return true;
+		mapped = true;
+	}
+	kbr_mapping_default_name(cred->fsuid, user);
+	return !mapped && !kbr_acl_allows(broker, &query);
+}
+
+/* Decide for a client that needs no ACL, and audit a refusal. @granted: its Unix user may do it. */
+static bool kbr_client_passes(const struct kbr_client *client, bool granted,
+			      enum kbr_acl_operation operation, enum kbr_acl_resource resource,
+			      const char *name, s32 len)
+{
+	const struct kbr_str text = { .at = name, .len = max(len, 0) };
+
+	if (granted && client->process)
+		granted = !kbr_process_is_denied(client->cred, client->broker, operation, resource,
+						 &text);
+	return granted || kbr_client_fails(client, operation, resource, name, len);
+}
+
+static bool kbr_client_passes_topic(const struct kbr_client *client, bool granted,
+				    enum kbr_acl_operation operation, const char *name)
+{
+	return kbr_client_passes(client, granted, operation, KBR_ACL_TOPIC, name, strlen(name));
 }
 
 void kbr_client_refuse(const struct kbr_client *client, const char *without,
@@ -97,7 +142,10 @@ static bool kbr_client_is_owner(const struct kbr_client *client)
 {
 	kuid_t uid = client->cred->fsuid;
 
-	return uid_eq(uid, GLOBAL_ROOT_UID) || uid_eq(uid, READ_ONCE(client->broker->uid));
+	/* A process with uid 0 may have dropped its capabilities, or be in a user namespace. */
+	if (uid_eq(uid, GLOBAL_ROOT_UID))
+		return !client->process || kbr_access_is_root(client->cred);
+	return uid_eq(uid, READ_ONCE(client->broker->uid));
 }
 
 bool kbr_client_may_admin(const struct kbr_client *client, enum kbr_acl_operation operation)
@@ -105,9 +153,9 @@ bool kbr_client_may_admin(const struct kbr_client *client, enum kbr_acl_operatio
 	if (client->trusted)
 		return true;
 	if (!kbr_client_uses_acls(client))
-		return kbr_client_is_owner(client) ||
-		       kbr_client_fails(client, operation, KBR_ACL_CLUSTER, KBR_CLUSTER_NAME,
-					strlen(KBR_CLUSTER_NAME));
+		return kbr_client_passes(client, kbr_client_is_owner(client), operation,
+					 KBR_ACL_CLUSTER, KBR_CLUSTER_NAME,
+					 strlen(KBR_CLUSTER_NAME));
 	return kbr_client_asks_cluster(client, operation);
 }
 
@@ -119,7 +167,7 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 	if (kbr_client_may_admin(&quiet, KBR_ACL_CREATE))
 		return true;
 	if (!kbr_client_uses_acls(client))
-		return kbr_client_fails_topic(client, KBR_ACL_CREATE, name);
+		return kbr_client_fails(client, KBR_ACL_CREATE, KBR_ACL_TOPIC, name, strlen(name));
 	return kbr_client_asks(client, KBR_ACL_CREATE, KBR_ACL_TOPIC, name, strlen(name));
 }
 
@@ -165,9 +213,9 @@ static int kbr_client_check_mode(const struct kbr_client *client, const struct k
 {
 	int err = kbr_access_check(topic, client->cred, what);
 
-	if (unlikely(err))
-		kbr_client_fails_topic(client, kbr_access_operation(what), topic->name);
-	return err;
+	if (kbr_client_passes_topic(client, !err, kbr_access_operation(what), topic->name))
+		return 0;
+	return err ?: -EACCES;
 }
 
 static int kbr_client_check(const void *who, const struct kbr_topic *topic, unsigned int what)
@@ -230,7 +278,8 @@ bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_top
 	if (client->trusted)
 		return true;
 	if (!kbr_client_uses_acls(client))
-		return kbr_client_owns(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
+		return kbr_client_passes_topic(client, kbr_client_owns(client, topic), operation,
+					       topic->name);
 	return kbr_client_decide(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name),
 				 kbr_client_mode_grants(client, topic, operation));
 }
@@ -240,7 +289,8 @@ bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic 
 {
 	if (client->trusted || kbr_client_uses_acls(client))
 		return kbr_client_may_change(client, topic, operation);
-	return kbr_client_mode_shows(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
+	return kbr_client_passes_topic(client, kbr_client_mode_shows(client, topic), operation,
+				       topic->name);
 }
 
 /* ---- groups and producers ---- */
@@ -248,23 +298,25 @@ bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic 
 bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str *name,
 			  enum kbr_acl_operation operation)
 {
+	bool administers = operation == KBR_ACL_DELETE || operation == KBR_ACL_ALTER_CONFIGS;
+
 	if (client->trusted)
 		return true;
 	/* Every request that joins a group or changes its offsets needs one of these two rights. */
 	if (kbr_group_is_hold(name) && (operation == KBR_ACL_READ || operation == KBR_ACL_DELETE))
 		return kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
 	if (!kbr_client_uses_acls(client))
-		return (operation != KBR_ACL_DELETE && operation != KBR_ACL_ALTER_CONFIGS) ||
-		       kbr_client_is_owner(client) ||
-		       kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
+		return kbr_client_passes(client, !administers || kbr_client_is_owner(client),
+					 operation, KBR_ACL_GROUP, name->at, name->len);
 	return kbr_client_asks(client, operation, KBR_ACL_GROUP, name->at, max(name->len, 0));
 }
 
 bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *name,
 			enum kbr_acl_operation operation)
 {
-	return client->trusted || !kbr_client_uses_acls(client) ||
-	       kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));
+	if (client->trusted || !kbr_client_uses_acls(client))
+		return kbr_client_passes(client, true, operation, KBR_ACL_TXN, name->at, name->len);
+	return kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));
 }
 
 /* As in Kafka, the right to write to any topic is enough. A mapped user may have that right through a mode. */
@@ -287,40 +339,6 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 }
 
 /* ---- processes ---- */
-
-/*
- * Does an ACL deny @operation to a principal that is mapped to the user of @cred, or to all principals? A process has
- * no address, so only ACLs for all hosts count.
- */
-static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *broker,
-				  enum kbr_acl_operation operation, enum kbr_acl_resource resource,
-				  const struct kbr_str *name)
-{
-	char principal[KBR_ACL_PRINCIPAL_MAX + 1] = KBR_USER_PREFIX;
-	struct kbr_acl_query query = {
-		.principal = principal,
-		.host = "",
-		.operation = operation,
-		.resource = resource,
-		.name = *name,
-		.granted = true,
-	};
-	bool mapped = false, same;
-	const struct cred *user;
-
-	if (!kbr_access_uses_acls(broker) || kbr_access_is_root(cred))
-		return false;
-	while ((user = kbr_mapping_next(broker, principal + strlen(KBR_USER_PREFIX)))) {
-		same = uid_eq(user->fsuid, cred->fsuid);
-		put_cred(user);
-		if (same && !kbr_acl_allows(broker, &query))
-			return true;
-		mapped |= same;
-		cond_resched();
-	}
-	query.principal = KBR_USER_PREFIX KBR_EVERYTHING;
-	return !mapped && !kbr_acl_allows(broker, &query);
-}
 
 /* Does @broker use ACLs that its cluster has not sent yet? A cluster of a lower level has none. */
 static bool kbr_access_lacks_acls(struct kbr_broker *broker)

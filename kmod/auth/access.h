@@ -34,6 +34,7 @@ struct kbr_identity {
  * @user: the principal without "User:", for the audit trail
  * @peer: the client's address, for the audit trail
  * @mapped: the principal is mapped to a Unix user (mapping.h), so a topic's mode counts even with ACLs on
+ * @process: @cred is that of a local process, so the rules of the devices apply: ACLs only deny
  * @needs_acls: the client never gets the rights of @cred, even if ACLs have just been turned off
  * @trusted: the client is a broker of the cluster, which has already checked the client that it acts for
  * @quiet: do not audit a refusal, because the client did not explicitly ask for this access
@@ -45,6 +46,7 @@ struct kbr_client {
 	const char *user;
 	const struct sockaddr_storage *peer;
 	bool mapped;
+	bool process;
 	bool needs_acls;
 	bool trusted;
 	bool quiet;
@@ -61,7 +63,7 @@ struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 
 /**
  * kbr_client_refuse() - fill @why with the reason for which a client was refused
- * @without: the message to use when ACLs are off
+ * @without: the message to use when ACLs are off, or the client is a local process
  */
 void kbr_client_refuse(const struct kbr_client *client, const char *without,
 		       struct kbr_refusal *why);

@@ -59,7 +59,7 @@ void kbr_acls_free(struct kbr_broker *broker);
 int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_acls_rewrite() - write that file from memory; only on the broker's ordered queue */
 int kbr_acls_rewrite(struct kbr_broker *broker);
-/** kbr_acls_ask_again() - invalidate connections' cached decisions after a topic's name, owner or mode changed */
+/** kbr_acls_ask_again() - invalidate cached decisions after a topic or a mapping changed */
 void kbr_acls_ask_again(struct kbr_broker *broker);
 /** kbr_acls_configure() - apply the current values of the broker configs that affect access, such as super.users */
 void kbr_acls_configure(struct kbr_broker *broker);

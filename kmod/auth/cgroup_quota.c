@@ -147,7 +147,7 @@ u32 kbr_cgroup_quota_charge(struct kbr_cgroup_quotas *quotas, struct kbr_cgroup_
 	u64 limit;
 
 	rcu_read_lock();
-	cgroup = kbr_cgroup_current();
+	cgroup = hint->fixed ?: kbr_cgroup_current();
 	spin_lock(&hint->lock);
 	if (hint->cgroup != cgroup_id(cgroup) || hint->generation != READ_ONCE(quotas->generation))
 		kbr_cgroup_quotas_find(quotas, cgroup, hint);

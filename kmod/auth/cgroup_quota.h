@@ -15,6 +15,7 @@
 
 #include "codec/auth/quota.h"
 
+struct cgroup;
 struct kbr_cgroup_quota;
 
 /**
@@ -31,6 +32,7 @@ struct kbr_cgroup_quotas {
 
 /**
  * struct kbr_cgroup_hint - caches the quota that applied to the last caller of an open device
+ * @fixed: the cgroup to charge instead of the caller's, or NULL; never changes
  * @lock: guards the other members
  * @cgroup: id of the caller's cgroup
  * @generation: kbr_cgroup_quotas.generation when the hint was filled; 0: never filled
@@ -38,6 +40,7 @@ struct kbr_cgroup_quotas {
  *	is current (RCU)
  */
 struct kbr_cgroup_hint {
+	struct cgroup *fixed;
 	spinlock_t lock;
 	u64 cgroup;
 	unsigned long generation;
@@ -62,7 +65,7 @@ int kbr_cgroup_quota_set(struct kbr_cgroup_quotas *quotas, const char *path,
 			 const struct kbr_quota_limits *limits);
 /**
  * kbr_cgroup_quota_charge() - charge @bytes, which may be 0, to the cgroups of the calling process
- * @hint: the open device's cache; always used with the same @quotas
+ * @hint: the cache of an open device or a local client; always used with the same @quotas
  * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
  *
  * Context: process; does not sleep.

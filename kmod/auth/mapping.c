@@ -5,6 +5,7 @@
 #include <linux/string.h>
 #include <linux/user_namespace.h>
 
+#include "auth/acl.h"
 #include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/user.h"
@@ -140,6 +141,24 @@ const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER
 	return cred;
 }
 
+bool kbr_mapping_next_of(struct kbr_broker *broker, kuid_t uid, char name[KBROKER_SUBJECT_MAX + 1])
+{
+	const struct cred *user;
+	bool same = false;
+
+	while (!same && (user = kbr_mapping_next(broker, name))) {
+		same = uid_eq(user->fsuid, uid);
+		put_cred(user);
+		cond_resched();
+	}
+	return same;
+}
+
+void kbr_mapping_default_name(kuid_t uid, char name[KBROKER_SUBJECT_MAX + 1])
+{
+	sprintf(name, "unix:%u", from_kuid(&init_user_ns, uid));
+}
+
 static bool kbr_unix_cred_same(const struct cred *a, const struct cred *b)
 {
 	const struct group_info *groups = a->group_info;
@@ -249,7 +268,10 @@ int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *valu
 			return -ENOMEM;
 		}
 	}
-	if (kbr_mappings_replace(broker->mappings, name, fresh))
-		kbr_mapping_audit(broker, principal, value ? &user : NULL);
+	if (!kbr_mappings_replace(broker->mappings, name, fresh))
+		return 0;
+	/* The mappings decide which ACLs apply to a Unix user. */
+	kbr_acls_ask_again(broker);
+	kbr_mapping_audit(broker, principal, value ? &user : NULL);
 	return 0;
 }

@@ -70,5 +70,9 @@ int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *valu
 const struct cred *kbr_mapping_lookup(struct kbr_broker *broker, const char *name);
 /** kbr_mapping_next() - advance @name ("": start) to the next mapping, and get its credentials; NULL: no more */
 const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER_SUBJECT_MAX + 1]);
+/** kbr_mapping_next_of() - advance @name ("": start) to the next principal of @uid, if any */
+bool kbr_mapping_next_of(struct kbr_broker *broker, kuid_t uid, char name[KBROKER_SUBJECT_MAX + 1]);
+/** kbr_mapping_default_name() - the principal, without "User:", of a user that has no mapping */
+void kbr_mapping_default_name(kuid_t uid, char name[KBROKER_SUBJECT_MAX + 1]);
 
 #endif /* _KBR_AUTH_MAPPING_H */

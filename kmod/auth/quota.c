@@ -100,12 +100,11 @@ static int kbr_quotas_put(struct kbr_quotas *quotas, const char *text, const cha
 		memcpy(new->text, text, size);
 		rule = new;
 	}
-	if (!*cgroup) {
-		kbr_quotas_changed(quotas, !!new);
-	} else if (kbr_cgroup_quota_set(&quotas->cgroups, cgroup, limits)) {
+	if (*cgroup && kbr_cgroup_quota_set(&quotas->cgroups, cgroup, limits)) {
 		kfree(new);
 		return -ENOMEM;
 	}
+	kbr_quotas_changed(quotas, new && !*cgroup);
 	if (new)
 		rb_add(&new->node, &quotas->rules, kbr_quota_rule_less);
 	rule->limits = *limits;
@@ -120,8 +119,7 @@ static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text, const ch
 	kfree(rule);
 	if (*cgroup)
 		kbr_cgroup_quota_set(&quotas->cgroups, cgroup, NULL);
-	else
-		kbr_quotas_changed(quotas, -1);
+	kbr_quotas_changed(quotas, *cgroup ? 0 : -1);
 }
 
 /* Do @limits (NULL: none) differ from those of the entity @text? A cluster also resends unchanged entries. */

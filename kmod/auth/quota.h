@@ -31,7 +31,7 @@ struct kbr_quota_account;
  * @lock: guards all that follows
  * @rules: the configured limits, struct kbr_quota_rule, sorted by the name of their entity (user, client id or address)
  * @count: number of @rules for Kafka clients (READ_ONCE)
- * @generation: changes whenever a rule for Kafka clients is set or deleted; never 0 (READ_ONCE)
+ * @generation: changes whenever a rule is set or deleted; never 0 (READ_ONCE)
  * @accounts: the usage counters, struct kbr_quota_account, sorted by the name of their entity
  * @idle: accounts that no connection uses, longest idle first
  * @idle_count: entries of @idle

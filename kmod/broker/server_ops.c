@@ -118,6 +118,20 @@ int kbr_broker_check_exposure(struct kbr_broker *broker, struct kbr_refusal *why
 			  info.id, &info.params.address);
 }
 
+int kbr_broker_check_unix_users(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	struct kbr_listener_info info = {};
+
+	while (kbr_server()->listener_next(broker, info.id, &info)) {
+		kbr_listener_info_drop(&info);
+		if (info.params.unix_users)
+			return kbr_refuse(why, -EOPNOTSUPP, KBROKER_A_CLUSTER_CLUSTER_ID,
+					  "listener %u has unix-users, which a cluster cannot use: delete it first",
+					  info.id);
+	}
+	return 0;
+}
+
 int kbr_broker_add_listeners(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	unsigned int i;

@@ -63,6 +63,7 @@ struct kbr_listener_tls {
  * @tls: TLS settings, with which the TLS daemon accepts the listener's clients; NULL: no TLS
  * @sasl: set of KBROKER_SASL_MECHANISM_*: clients must authenticate with one; 0: they need not
  * @data_only: it serves clients only the requests of producers and consumers
+ * @unix_users: each client acts as the process that created its socket
  */
 struct kbr_listener_params {
 	char name[KBROKER_LISTENER_NAME_MAX + 1];
@@ -74,6 +75,7 @@ struct kbr_listener_params {
 	struct kbr_listener_tls *tls;
 	u8 sasl;
 	bool data_only;
+	bool unix_users;
 };
 
 /* Longest status message from the TLS daemon about a listener */
@@ -99,7 +101,7 @@ struct kbr_listener_report {
  * @report: the TLS daemon's status, for a TLS listener
  * @connections: open connections
  * @accepted: connections since it was added
- * @refused: connections closed at once because of a limit
+ * @refused: connections closed at once because of a limit, or because the client is not identified
  * @malformed: connections closed for a malformed or unsupported request
  */
 struct kbr_listener_info {
@@ -154,6 +156,7 @@ struct kbr_tls_client {
  * @subject: of the client's certificate, which was verified, or ""
  * @user: name of the authenticated principal, or ""
  * @node: node.id of the other broker if the cluster's daemons set up the connection; else -1
+ * @uid: the client's user at a listener with unix-users; else invalid
  */
 struct kbr_connection_info {
 	u64 id;
@@ -175,6 +178,7 @@ struct kbr_connection_info {
 	char subject[KBR_SUBJECT_MAX + 1];
 	char user[KBR_SUBJECT_MAX + 1];
 	s32 node;
+	kuid_t uid;
 };
 
 /**
@@ -251,6 +255,8 @@ int kbr_broker_keep_listeners(struct kbr_broker *broker, const struct kbr_listen
 			      unsigned int count, struct kbr_refusal *why);
 /** kbr_broker_check_exposure() - return -EBUSY if a listener violates listeners.require.authentication, else 0 */
 int kbr_broker_check_exposure(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_broker_check_unix_users() - -EOPNOTSUPP if a listener keeps @broker out of clusters */
+int kbr_broker_check_unix_users(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_add_listeners() - create the start request's listeners; they accept only after kbr_server_ops.open */
 int kbr_broker_add_listeners(struct kbr_broker *broker, struct kbr_refusal *why);
 

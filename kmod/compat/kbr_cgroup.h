@@ -7,6 +7,7 @@
 #include <linux/memcontrol.h>
 #include <linux/sched.h>
 #include <linux/version.h>
+#include <net/sock.h>
 
 #ifdef CONFIG_CGROUPS
 
@@ -42,6 +43,25 @@ static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *pa
 }
 
 #endif
+
+/* kbr_cgroup_get_of_sock() - get a reference to the cgroup of @sk's creator; NULL: not recorded */
+static inline struct cgroup *kbr_cgroup_get_of_sock(struct sock *sk)
+{
+#ifdef CONFIG_SOCK_CGROUP_DATA
+	cgroup_get(sock_cgroup_ptr(&sk->sk_cgrp_data));
+	return sock_cgroup_ptr(&sk->sk_cgrp_data);
+#else
+	return NULL;
+#endif
+}
+
+static inline void kbr_cgroup_put_of_sock(struct cgroup *cgroup)
+{
+#ifdef CONFIG_SOCK_CGROUP_DATA
+	if (cgroup)
+		cgroup_put(cgroup);
+#endif
+}
 
 /* kbr_cgroup_limits_memory() - does the task's cgroup or an ancestor have a memory limit? Call under RCU. */
 static inline bool kbr_cgroup_limits_memory(void)

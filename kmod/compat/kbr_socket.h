@@ -7,7 +7,9 @@
 #include <linux/minmax.h>
 #include <linux/net.h>
 #include <linux/socket.h>
+#include <net/inet6_hashtables.h>
 #include <net/inet_connection_sock.h>
+#include <net/inet_hashtables.h>
 
 #include "kbr_features.h"
 #include "kbr_uio.h"
@@ -16,6 +18,32 @@
 #if !KBR_HAVE_SOCKADDR_UNSIZED
 #define sockaddr_unsized	sockaddr
 #endif
+
+/* Older kernels' lookups take the namespace's hash table as their second argument. */
+#if KBR_HAVE_LOOKUP_HASHINFO
+#define kbr_tcp_lookup(how, ns, ...) \
+	({ struct net *in = (ns); how(in, in->ipv4.tcp_death_row.hashinfo, __VA_ARGS__); })
+#else
+#define kbr_tcp_lookup(how, ns, ...)	how(ns, __VA_ARGS__)
+#endif
+
+/*
+ * kbr_tcp_lookup_reverse() - find the socket that receives the packets of @sk at device @ifindex
+ *
+ * Call it under RCU. Return: a reference for sock_gen_put(), never to a listening socket; or NULL.
+ */
+static inline struct sock *kbr_tcp_lookup_reverse(const struct sock *sk, int ifindex)
+{
+#if IS_ENABLED(CONFIG_IPV6)
+	if (sk->sk_family == AF_INET6)
+		return kbr_tcp_lookup(__inet6_lookup_established, sock_net(sk),
+				      &sk->sk_v6_rcv_saddr, inet_sk(sk)->inet_sport,
+				      &sk->sk_v6_daddr, ntohs(sk->sk_dport), ifindex, 0);
+#endif
+	return kbr_tcp_lookup(__inet_lookup_established, sock_net(sk), sk->sk_rcv_saddr,
+			      inet_sk(sk)->inet_sport, sk->sk_daddr, ntohs(sk->sk_dport),
+			      ifindex, 0);
+}
 
 /* kbr_send_pages() - send pages without a copy, taking new page references; returns bytes sent or -errno */
 static inline int kbr_send_pages(struct socket *sock, struct bio_vec *vecs, unsigned int count,

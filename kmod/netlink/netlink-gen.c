@@ -114,7 +114,7 @@ static const struct nla_policy kbroker_config_get_nl_policy[KBROKER_A_CONFIG_ENT
 	[KBROKER_A_CONFIG_ENTRY_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_NAME + 1] = {
+static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_UNIX_USERS + 1] = {
 	[KBROKER_A_LISTENER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_LISTENER_ADDRESS] = { .type = NLA_NUL_STRING, .len = KBROKER_ADDRESS_MAX, },
 	[KBROKER_A_LISTENER_PORT] = { .type = NLA_BE16, },
@@ -130,6 +130,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
 	[KBROKER_A_LISTENER_DATA_ONLY] = { .type = NLA_FLAG, },
 	[KBROKER_A_LISTENER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_LISTENER_NAME_MAX, },
+	[KBROKER_A_LISTENER_UNIX_USERS] = { .type = NLA_FLAG, },
 };
 
 static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
@@ -563,7 +564,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 		.cmd = KBROKER_CMD_LISTENER_NEW,
 		.doit = kbroker_nl_listener_new_doit,
 		.policy = kbroker_listener_new_nl_policy,
-		.maxattr = KBROKER_A_LISTENER_NAME,
+		.maxattr = KBROKER_A_LISTENER_UNIX_USERS,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -107,6 +107,8 @@ static int kbr_nl_connection_fill(struct sk_buff *skb, void *obj)
 	    (info->subject[0] &&
 	     nla_put_string(skb, KBROKER_A_CONNECTION_SUBJECT, info->subject)) ||
 	    (info->node >= 0 && kbr_nl_put_u32(skb, KBROKER_A_CONNECTION_NODE, info->node)) ||
+	    (uid_valid(info->uid) &&
+	     kbr_nl_put_u32(skb, KBROKER_A_CONNECTION_UID, from_kuid(&init_user_ns, info->uid))) ||
 	    kbr_nl_connection_put_principal(skb, info))
 		return -EMSGSIZE;
 	return 0;

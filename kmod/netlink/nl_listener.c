@@ -4,6 +4,7 @@
  * parsing of the listeners in a request to start a broker. The sockets belong
  * to the server (kmod/server).
  */
+#include <linux/highuid.h>
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/moduleparam.h>
@@ -75,6 +76,11 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 	kuid_t uid = uid_valid(params->uid) ? params->uid : READ_ONCE(listener->broker->uid);
 	kgid_t gid = gid_valid(params->gid) ? params->gid : READ_ONCE(listener->broker->gid);
 
+	/* A program that copies the listener without knowing unix-users must not give it to root. */
+	if (params->unix_users) {
+		uid = make_kuid(&init_user_ns, overflowuid);
+		gid = make_kgid(&init_user_ns, overflowgid);
+	}
 	if (nla_put_string(skb, KBROKER_A_LISTENER_BROKER, listener->broker->name) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_LISTENER_ID, info->id) ||
 	    kbr_nl_put_address(skb, KBROKER_A_LISTENER_ADDRESS, KBROKER_A_LISTENER_PORT,
@@ -92,6 +98,7 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 	    (params->sasl && nla_put_u8(skb, KBROKER_A_LISTENER_SASL, params->sasl)) ||
 	    (uid_valid(params->uid) && nla_put_flag(skb, KBROKER_A_LISTENER_UID_GIVEN)) ||
 	    (params->data_only && nla_put_flag(skb, KBROKER_A_LISTENER_DATA_ONLY)) ||
+	    (params->unix_users && nla_put_flag(skb, KBROKER_A_LISTENER_UNIX_USERS)) ||
 	    (params->name[0] && nla_put_string(skb, KBROKER_A_LISTENER_NAME, params->name)) ||
 	    kbr_nl_listener_put_tls(skb, listener))
 		return -EMSGSIZE;
@@ -203,6 +210,25 @@ static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *n
 	return params->tls ? 0 : -ENOMEM;
 }
 
+/* Call this once @params has its address. */
+static int kbr_nl_listener_get_unix_users(struct nlattr **attrs, struct kbr_listener_params *params,
+					  struct netlink_ext_ack *extack)
+{
+	const struct nlattr *flag = attrs[KBROKER_A_LISTENER_UNIX_USERS];
+
+	params->unix_users = nla_get_flag(flag);
+	if (!flag)
+		return 0;
+	if (attrs[KBROKER_A_LISTENER_UID] || attrs[KBROKER_A_LISTENER_GID] ||
+	    attrs[KBROKER_A_LISTENER_SASL] || attrs[KBROKER_A_LISTENER_CERTIFICATE])
+		return kbr_nl_refuse(extack, flag, -EINVAL,
+				     "unix-users excludes TLS, SASL, uid and gid");
+	if (kbr_listener_is_exposed(params))
+		return kbr_nl_refuse(extack, flag, -EINVAL,
+				     "unix-users needs a loopback address, such as 127.0.0.1");
+	return 0;
+}
+
 /* Parse a listener's parameters from @attrs, which belong to @nest, or to the request if @nest is NULL. */
 static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 			       struct kbr_listener_params *params,
@@ -243,6 +269,7 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 			kbr_nl_get_u16(attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]);
 	return kbr_nl_get_uid(attrs[KBROKER_A_LISTENER_UID], &params->uid, extack) ?:
 	       kbr_nl_get_gid(attrs[KBROKER_A_LISTENER_GID], &params->gid, extack) ?:
+	       kbr_nl_listener_get_unix_users(attrs, params, extack) ?:
 	       kbr_nl_listener_get_tls(attrs, nest, params, extack);
 }
 

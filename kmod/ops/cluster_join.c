@@ -8,6 +8,7 @@
 #include "auth/user.h"
 #include "base/base64.h"
 #include "broker/readiness.h"
+#include "broker/server_ops.h"
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
@@ -93,6 +94,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 	err = kbr_cluster_check_id(broker, change, why);
 	if (!err && !kbr_cluster_is_member(broker)) {
 		err = kbr_cluster_check_empty(broker, why) ?:
+		      kbr_broker_check_unix_users(broker, why) ?:
 		      kbr_cluster_check_config(&broker->config, why) ?:
 		      kbr_broker_own_defaults(broker) ?:
 		      kbr_broker_dir_join(broker, change->id, why) ?:
@@ -116,7 +118,7 @@ static int kbr_cluster_join(struct kbr_broker *broker, const struct kbr_cluster_
 		return kbr_refuse(why, -EINVAL, KBROKER_A_CLUSTER_CLUSTER_ID,
 				  "broker %s is not in a cluster; give the id of the cluster to join",
 				  broker->name);
-	err = kbr_cluster_check_empty(broker, why);
+	err = kbr_cluster_check_empty(broker, why) ?: kbr_broker_check_unix_users(broker, why);
 	if (err)
 		return err;
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);

@@ -13,6 +13,7 @@
 
 #include "auth/mapping.h"
 #include "base/base64.h"
+#include "base/cred.h"
 #include "base/host.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
@@ -224,6 +225,8 @@ const char *kbr_conn_user(const struct kbr_conn *conn)
 {
 	if (conn->user)
 		return conn->user;
+	if (conn->unix_client)
+		return conn->unix_client->name;
 	return conn->tls && conn->tls->name[0] ? conn->tls->name : "ANONYMOUS";
 }
 
@@ -232,6 +235,10 @@ bool kbr_conn_take_cred(struct kbr_conn *conn)
 	struct kbr_broker *broker = conn->server->broker;
 	u32 generation = READ_ONCE(broker->mappings->generation);
 
+	if (conn->unix_client) {
+		conn->cred = conn->cred ?: kbr_cred_get(conn->unix_client->cred);
+		return true;
+	}
 	if (likely(conn->mapped_by == generation &&
 		   (conn->mapped || kbr_listener_matches(conn->listener, conn->cred))))
 		return true;
@@ -283,6 +290,7 @@ struct kbr_client kbr_request_client(const struct kbr_request *req)
 		.user = kbr_conn_user(req->conn),
 		.peer = &req->conn->peer,
 		.mapped = req->conn->mapped,
+		.process = req->conn->unix_client,
 		.needs_acls = kbr_conn_has_token(req->conn) &&
 			      !uid_valid(req->conn->listener->params.uid),
 		.trusted = req->conn->peer_id >= 0,

@@ -958,6 +958,7 @@ static void kbr_conn_release(struct kref *ref)
 
 	WARN_ON_ONCE(conn->bytes);
 	mutex_destroy(&conn->sock_lock);
+	kbr_unix_client_free(conn->unix_client);
 	kfree(conn->tls);
 	kfree(conn);
 }
@@ -1122,7 +1123,9 @@ static struct kbr_conn *kbr_conn_alloc(struct kbr_listener *listener, struct soc
 	conn->active = jiffies;
 	if (client)
 		conn->tls = kbr_conn_tls_alloc(client);
-	if ((client && !conn->tls) ||
+	if (listener->params.unix_users)
+		conn->unix_client = kbr_unix_client_alloc(listener, sock->sk);
+	if ((client && !conn->tls) || (listener->params.unix_users && !conn->unix_client) ||
 	    kernel_getpeername(sock, (struct sockaddr *)&conn->peer) < 0 ||
 	    kernel_getsockname(sock, (struct sockaddr *)&conn->local) < 0) {
 		kbr_conn_put(conn);
@@ -1231,6 +1234,9 @@ void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info)
 		strscpy(info->subject, conn->tls->subject, sizeof(info->subject));
 	}
 	user = READ_ONCE(conn->user) ?: conn->tls ? conn->tls->name : NULL;
+	info->uid = conn->unix_client ? conn->unix_client->cred->fsuid : INVALID_UID;
+	if (conn->unix_client)
+		user = conn->unix_client->name;
 	if (user)
 		strscpy(info->user, user, sizeof(info->user));
 }

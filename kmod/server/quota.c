@@ -103,6 +103,18 @@ static bool kbr_request_is_charged(const struct kbr_request *req)
 	       req->header.key != KBR_API_SASL_AUTHENTICATE;
 }
 
+/* Charge @bytes to the client, and to a local one's cgroups. Return: the throttle time, ms. */
+static u32 kbr_conn_charge_bytes(struct kbr_conn *conn, enum kbr_quota_kind kind, size_t bytes)
+{
+	struct kbr_cgroup_quotas *cgroups = &conn->server->broker->quotas->cgroups;
+	struct kbr_unix_client *client = conn->unix_client;
+	u32 ms = kbr_quota_charge(&conn->quotas, kind, bytes);
+
+	if (!client || !client->cgroup.fixed || !kbr_cgroup_quotas_used(cgroups))
+		return ms;
+	return max(ms, kbr_cgroup_quota_charge(cgroups, &client->cgroup, kind, bytes));
+}
+
 void kbr_request_find_quotas(struct kbr_request *req)
 {
 	const struct kbr_str *client = &req->header.client_id;
@@ -131,7 +143,7 @@ s64 kbr_request_fetch_max(struct kbr_request *req)
 {
 	struct kbr_quota_shares *quotas = &req->conn->quotas;
 
-	if (!quotas->account[KBR_QUOTA_FETCH] || !kbr_request_is_charged(req))
+	if (!kbr_request_is_charged(req))
 		return S64_MAX;
 	/*
 	 * If the client is already over its fetch quota, only a connection's first Fetch gets no records. Later Fetches
@@ -140,9 +152,11 @@ s64 kbr_request_fetch_max(struct kbr_request *req)
 	 */
 	if (!quotas->fetched) {
 		quotas->fetched = true;
-		if (kbr_quota_charge(quotas, KBR_QUOTA_FETCH, 0))
+		if (kbr_conn_charge_bytes(req->conn, KBR_QUOTA_FETCH, 0))
 			return 0;
 	}
+	if (!quotas->account[KBR_QUOTA_FETCH])
+		return S64_MAX;
 	return quotas->limit[KBR_QUOTA_FETCH] * KBR_QUOTA_BURST;
 }
 
@@ -206,9 +220,9 @@ void kbr_request_charge_frame(struct kbr_request *req)
 {
 	struct kbr_conn *conn = req->conn;
 
-	if (conn->quotas.account[KBR_QUOTA_PRODUCE] && req->header.key == KBR_API_PRODUCE &&
-	    kbr_request_is_charged(req))
-		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_PRODUCE, req->frame_len));
+	if ((conn->quotas.account[KBR_QUOTA_PRODUCE] || conn->unix_client) &&
+	    req->header.key == KBR_API_PRODUCE && kbr_request_is_charged(req))
+		kbr_conn_mute(conn, kbr_conn_charge_bytes(conn, KBR_QUOTA_PRODUCE, req->frame_len));
 }
 
 void kbr_request_charge(struct kbr_request *req, bool answered)
@@ -216,7 +230,8 @@ void kbr_request_charge(struct kbr_request *req, bool answered)
 	struct kbr_conn *conn = req->conn;
 	s64 left;
 
-	if ((!conn->quotas.generation && !conn->muted_until) || !kbr_request_is_charged(req))
+	if ((!conn->quotas.generation && !conn->muted_until && !conn->unix_client) ||
+	    !kbr_request_is_charged(req))
 		return;
 	kbr_conn_mute(conn, min(kbr_quota_charge(&conn->quotas, KBR_QUOTA_REQUEST, req->worked),
 				KBR_QUOTA_WAIT_MS));
@@ -224,8 +239,8 @@ void kbr_request_charge(struct kbr_request *req, bool answered)
 	if (!answered)
 		return;
 	if (req->header.key == KBR_API_FETCH || req->header.key == KBR_API_SHARE_FETCH)
-		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_FETCH,
-						     req->reply.len + req->slices_bytes));
+		kbr_conn_mute(conn, kbr_conn_charge_bytes(conn, KBR_QUOTA_FETCH,
+							  req->reply.len + req->slices_bytes));
 	if (!kbr_conn_is_muted(conn))
 		return;
 	left = ktime_ms_delta(conn->muted_until, ktime_get()) + 1;

@@ -341,6 +341,11 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 		err = kbr_refuse(why, -ENODEV, 0, "broker %s is stopping", broker->name);
 		goto unlock;
 	}
+	if (params->unix_users && kbr_cluster_is_member(broker)) {
+		err = kbr_refuse(why, -EOPNOTSUPP, 0,
+				 "a cluster cannot use unix-users: its clients also connect to other machines");
+		goto unlock;
+	}
 	if (params->sasl) {
 		err = kbr_entries_check_level(broker, why);
 		if (err)

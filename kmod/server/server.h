@@ -29,6 +29,7 @@
 #include "server/refused.h"
 #include "server/request.h"
 #include "server/share_session.h"
+#include "server/unix_client.h"
 
 /*
  * While memory is short, a connection that holds memory and has made little progress for this long is closed, and a
@@ -241,6 +242,7 @@ struct kbr_permits {
  * @state_change: the socket's original callback
  * @write_space: the socket's original callback
  * @tls: TLS state, or NULL for a plaintext connection
+ * @unix_client: the client's identity at a listener with unix-users, else NULL; never changes
  * @flags: KBR_CONN_* bits
  * @state: enum kbr_conn_state (READ_ONCE elsewhere)
  * @requests: requests received and not yet answered, oldest first
@@ -314,6 +316,7 @@ struct kbr_conn {
 	void (*state_change)(struct sock *sk);
 	void (*write_space)(struct sock *sk);
 	struct kbr_conn_tls *tls;
+	struct kbr_unix_client *unix_client;
 	unsigned long flags;
 	enum kbr_conn_state state;
 	struct list_head requests;
@@ -426,7 +429,7 @@ void kbr_strangers_del(struct kbr_conn *conn);
  * @sock: owned by the connection on success
  * @client: the TLS daemon's information about the client; NULL for plaintext
  *
- * Return: the connection's id; 0 without memory, or if the client has already disconnected.
+ * Return: the connection's id; 0 without memory, or if the client has left or is not identified.
  */
 unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock,
 			      const struct kbr_tls_client *client);
@@ -468,7 +471,7 @@ bool kbr_conn_frame_is_secret(const struct kbr_conn *conn);
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
 /** kbr_conn_is_early() - does the received frame's response need state that the broker lacks? */
 bool kbr_conn_is_early(const struct kbr_conn *conn);
-/** kbr_conn_user() - the principal: SASL user, certificate name, or ANONYMOUS. Context: the connection's work */
+/** kbr_conn_user() - the principal without "User:", or ANONYMOUS. Context: the connection's work */
 const char *kbr_conn_user(const struct kbr_conn *conn);
 /** kbr_conn_take_cred() - bring @conn->cred up to date before each call of a handler; false without memory */
 bool kbr_conn_take_cred(struct kbr_conn *conn);

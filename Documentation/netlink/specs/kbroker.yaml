@@ -1847,7 +1847,9 @@ attribute-sets:
         name: refused
         type: u64
         byte-order: big-endian
-        doc: Number of connections that were closed at once because there were too many.
+        doc: |
+          Number of connections that were closed at once because there were too many, or because
+          a listener with unix-users could not identify the client.
       -
         name: malformed
         type: u64
@@ -1950,6 +1952,15 @@ attribute-sets:
         name: uid-given
         type: flag
         doc: The listener was added with uid, so its user does not follow the broker's owner.
+      -
+        name: unix-users
+        type: flag
+        doc: |
+          Each client acts as the process that created its socket, with the permissions that this
+          process has on the devices. A client that cannot be identified is refused. The address
+          must be a loopback address, and uid, gid, sasl and certificate must be absent (EINVAL).
+          Replies have the kernel's overflow ids, usually 65534, in uid and gid. A member of a
+          cluster refuses such a listener, and a broker that has one cannot join (EOPNOTSUPP).
   -
     name: listener-params
     subset-of: listener
@@ -1983,6 +1994,8 @@ attribute-sets:
         name: data-only
       -
         name: name
+      -
+        name: unix-users
   -
     name: listener-route
     subset-of: listener
@@ -2119,6 +2132,11 @@ attribute-sets:
         doc: node.id of the other broker, if the daemons of both have made the connection.
         checks:
           max: id-max
+      -
+        name: uid
+        type: u32
+        byte-order: big-endian
+        doc: The client's Unix user, if its listener has unix-users.
   -
     name: group
     doc: A consumer group.
@@ -4632,6 +4650,7 @@ operations:
             - principal-rules
             - data-only
             - name
+            - unix-users
         reply: &listener-reply
           attributes:
             - broker
@@ -4658,6 +4677,7 @@ operations:
             - data-only
             - name
             - uid-given
+            - unix-users
     -
       name: listener-get
       doc: Show one listener, or all listeners in the order of their ids.
@@ -4712,6 +4732,7 @@ operations:
             - subject
             - principal
             - node
+            - uid
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -4758,6 +4779,7 @@ operations:
           - principal-rules
           - data-only
           - name
+          - unix-users
     -
       name: group-get
       doc: |

@@ -12,6 +12,7 @@
 #include <linux/timer.h>
 #include <linux/workqueue.h>
 #include <net/genetlink.h>
+#include <net/inet_hashtables.h>
 #if __has_include("linux/filelock.h")
 #include <linux/filelock.h>
 #endif

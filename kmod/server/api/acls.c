@@ -58,7 +58,7 @@ static s16 kbr_acls_check(struct kbr_request *req, enum kbr_acl_operation operat
 	}
 	if (kbr_client_may_admin(&client, operation))
 		return 0;
-	kbr_client_refuse(&client, "", why);
+	kbr_client_refuse(&client, "only the broker's owner may see and change ACLs", why);
 	return KBR_KAFKA_CLUSTER_AUTHORIZATION;
 }
 

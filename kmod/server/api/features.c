@@ -111,7 +111,7 @@ static s16 kbr_features_check(struct kbr_request *req, struct kbr_wire_reader r,
 	struct kbr_str name;
 
 	if (kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_ALTER)) {
-		kbr_client_refuse(&client, "", why);
+		kbr_client_refuse(&client, "only the broker's owner may update features", why);
 		return KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	}
 	while (count > 0 && kbr_features_get_update(req, &r, &name))

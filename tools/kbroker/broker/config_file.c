@@ -46,7 +46,7 @@ static const char *const own[] = {
 	"listener.security.protocol.map", "controller.listener.names", "data.only.listener.names",
 	"ssl.keystore.location", "ssl.keystore.type", "ssl.keystore.certificate.chain", "ssl.keystore.key",
 	"ssl.truststore.location", "ssl.truststore.type", "ssl.truststore.certificates", "ssl.client.auth",
-	"ssl.principal.mapping.rules", "sasl.enabled.mechanisms",
+	"ssl.principal.mapping.rules", "sasl.enabled.mechanisms", "unix.users.listener.names",
 };
 
 #define BY_USERS	"'kbroker user' manages the users that clients can authenticate as"

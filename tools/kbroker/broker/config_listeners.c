@@ -785,7 +785,8 @@ static int check_own(struct kb_server_file *file, const struct kb_property *prop
 }
 
 /* A name that limits nothing is an error: a listener would serve more than was meant. */
-static int take_data_only(struct kb_server_file *file, const struct kb_property *prop)
+static int take_listener_names(struct kb_server_file *file, const struct kb_property *prop,
+			       const char *option)
 {
 	const char *next = prop->value;
 	char *name, *address, *as;
@@ -796,7 +797,7 @@ static int take_data_only(struct kb_server_file *file, const struct kb_property 
 		address = mapped(file, "listeners", name, "://");
 		as = kb_file_protocol_of(file, name);
 		if (address)
-			kb_opt_set("data-only-listener", kb_asprintf("%s%s", prefix_of(as), address));
+			kb_opt_set(option, kb_asprintf("%s%s", prefix_of(as), address));
 		else
 			ret = kb_fail(EINVAL, NULL, "%s: listeners has no listener %s", prop->name, name);
 		free(as);
@@ -809,7 +810,9 @@ static int take_data_only(struct kb_server_file *file, const struct kb_property 
 static int check_dependent(struct kb_server_file *file, const struct kb_property *prop)
 {
 	if (!strcmp(prop->name, "data.only.listener.names"))
-		return take_data_only(file, prop);
+		return take_listener_names(file, prop, "data-only-listener");
+	if (!strcmp(prop->name, "unix.users.listener.names"))
+		return take_listener_names(file, prop, "unix-users-listener");
 	if (kb_file_matches(OWN "*", prop->name) && !kb_file_token_config(prop->name))
 		return check_own(file, prop);
 	/* take_principal_rules() has seen to that one */

@@ -38,19 +38,22 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 		KBROKER_A_LISTENER_CERTIFICATE, KBROKER_A_LISTENER_KEY, KBROKER_A_LISTENER_CLIENT_CA,
 		KBROKER_A_LISTENER_CLIENT_AUTH, KBROKER_A_LISTENER_SASL, KBROKER_A_LISTENER_PRINCIPAL_RULES,
 		KBROKER_A_LISTENER_DATA_ONLY, KBROKER_A_LISTENER_NAME,
+		KBROKER_A_LISTENER_UNIX_USERS,
 	};
 	struct kb_restart *restart = arg;
 	/* By default, clients act as the broker's owner, who may differ after the restart. */
 	bool owner = !msg->attrs[KBROKER_A_LISTENER_UID_GIVEN] &&
 		     kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]) == restart->uid &&
 		     kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_GID]) == restart->gid;
+	bool has_user = !owner && !msg->attrs[KBROKER_A_LISTENER_UNIX_USERS];
 	const struct nlattr *attr;
 	size_t len = 0, i;
 	char *data = NULL;
 
 	for (i = 0; i < ARRAY_SIZE(params); i++) {
 		attr = msg->attrs[params[i]];
-		if (!attr || (owner && (params[i] == KBROKER_A_LISTENER_UID || params[i] == KBROKER_A_LISTENER_GID)))
+		if (!attr || (!has_user && (params[i] == KBROKER_A_LISTENER_UID ||
+					    params[i] == KBROKER_A_LISTENER_GID)))
 			continue;
 		data = kb_realloc(data, len + (size_t)nla_total_size(nla_len(attr)));
 		memset(data + len, 0, (size_t)nla_total_size(nla_len(attr)));

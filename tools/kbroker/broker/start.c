@@ -39,6 +39,8 @@ const struct kb_opt kb_broker_start_opts[] = {
 	  "listener, as [NAME=][SSL://|SASL_SSL://]HOST:PORT; repeatable" },
 	{ "data-only-listener", 0, "HOST:PORT",
 	  "reject admin requests on this listener; repeatable" },
+	{ "unix-users-listener", 0, "HOST:PORT",
+	  "let each client of this listener act as its own Unix user; repeatable" },
 	KB_OPT_ADVERTISED,
 	KB_OPT_LISTENER_USER,
 	KB_OPTS_TLS,

@@ -23,6 +23,7 @@ static const struct kb_opt add_opts[] = {
 	{ "sasl", 0, NULL, "require SASL authentication (see 'kbroker user')" },
 	KB_OPT_SASL_MECHANISM,
 	{ "data-only", 0, NULL, "allow only producers and consumers, and reject admin requests" },
+	{ "unix-users", 0, NULL, "let each local client act as its own Unix user" },
 	KB_OPT_ADVERTISED,
 	KB_OPT_LISTENER_USER,
 	{ 0 }
@@ -101,7 +102,8 @@ static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%s", buf);
 	advertised_text(msg, buf, sizeof(buf));
 	kb_table_cell(tab, "%s", buf);
-	kb_table_cell(tab, "%s", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]), buf));
+	kb_table_cell(tab, "%s", msg->attrs[KBROKER_A_LISTENER_UNIX_USERS] ? "unix-users" :
+		      kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]), buf));
 	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_CONNECTIONS]));
 	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_ACCEPTED]));
 	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_REFUSED]));
@@ -304,7 +306,10 @@ static int cmd_add(int argc, char **argv)
 
 	(void)argc;
 	if (ret == KB_OK)
-		ret = kb_listeners_add(&listeners, argv[0], 0);
+		ret = kb_listeners_add(&listeners, argv[0], 0) ?:
+		      kb_listeners_check_unix_users(&listeners);
+	if (ret == KB_OK && kb_opt_has("unix-users") && kb_opt_has("listener-user"))
+		ret = kb_usage("give --unix-users or --listener-user, not both");
 	if (ret == KB_OK && kb_opt_has("certificate") && !listeners.list[0].tls)
 		ret = kb_usage("--certificate needs --tls");
 	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !listeners.list[0].sasl)

@@ -334,6 +334,7 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 		.tls = kb_opt_known("tls") && kb_opt_has("tls"),
 		.sasl = kb_opt_known("sasl") && kb_opt_has("sasl"),
 		.data_only = kb_opt_known("data-only") && kb_opt_has("data-only"),
+		.unix_users = kb_opt_known("unix-users") && kb_opt_has("unix-users"),
 	};
 	char host[KBROKER_HOST_MAX + 1];
 
@@ -354,13 +355,14 @@ int kb_listeners_describe(struct kb_listeners *listeners, const char *text)
 }
 
 /**
- * kb_listeners_limit() - apply a --data-only-listener
+ * mark() - apply a --data-only-listener or a --unix-users-listener
  * @listeners: all listeners of the start
+ * @option: which of the two
  * @text: as for kb_listeners_add(); an address that stands for all means each listener on that port
  *
  * Return: KB_OK or KB_USAGE (reported).
  */
-int kb_listeners_limit(struct kb_listeners *listeners, const char *text)
+static int mark(struct kb_listeners *listeners, const char *option, const char *text)
 {
 	struct kb_listeners named = { 0 };
 	const struct kb_endpoint *want = &named.list[0];
@@ -375,10 +377,36 @@ int kb_listeners_limit(struct kb_listeners *listeners, const char *text)
 
 		if (end->port != want->port || (strcmp(end->address, want->address) && !stands_for_all(want->address)))
 			continue;
-		end->data_only = true;
+		if (!strcmp(option, "data-only-listener"))
+			end->data_only = true;
+		else
+			end->unix_users = true;
 		found = true;
 	}
-	return found ? KB_OK : kb_usage("--data-only-listener: %s is not one of the broker's listeners", text);
+	if (found)
+		return KB_OK;
+	return kb_usage("--%s: %s is not one of the broker's listeners", option, text);
+}
+
+/** kb_listeners_check_unix_users() - check the listeners with unix_users; the status (reported) */
+int kb_listeners_check_unix_users(const struct kb_listeners *listeners)
+{
+	const struct kb_endpoint *end;
+
+	for (end = listeners->list; end < listeners->list + listeners->count; end++) {
+		if (!end->unix_users)
+			continue;
+		if (kb_is_launcher || !access(KB_GUEST_MARK, F_OK))
+			return kb_fail(EOPNOTSUPP, "use SASL, or the kernel module",
+				       "kbroker-serve cannot identify Unix users: its broker runs in a kernel of its own, which does not know the host's processes");
+		if (end->tls || end->sasl)
+			return kb_usage("the listener on port %u identifies Unix users, so it cannot have TLS or SASL",
+					end->port);
+		if (!kb_is_loopback(end->address))
+			return kb_usage("only local clients have a Unix user: listen on 127.0.0.1:%u, not on %s",
+					end->port, end->address);
+	}
+	return KB_OK;
 }
 
 static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
@@ -544,7 +572,10 @@ int kb_listeners_of_start(struct kb_listeners *listeners)
 	for (i = 0; ret == KB_OK && (text = kb_opt_nth("listener", i)); i++)
 		ret = kb_listeners_add(listeners, text, i);
 	for (i = 0; ret == KB_OK && (text = kb_opt_nth("data-only-listener", i)); i++)
-		ret = kb_listeners_limit(listeners, text);
+		ret = mark(listeners, "data-only-listener", text);
+	for (i = 0; ret == KB_OK && (text = kb_opt_nth("unix-users-listener", i)); i++)
+		ret = mark(listeners, "unix-users-listener", text);
+	ret = ret ?: kb_listeners_check_unix_users(listeners);
 	if (ret == KB_OK && !listeners->count &&
 	    (kb_opt_has("advertised-listener") || kb_opt_has("listener-user")))
 		ret = kb_usage("--advertised-listener and --listener-user need --listener");
@@ -601,7 +632,9 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 	kb_put_u16(msg, KBROKER_A_LISTENER_PORT, listeners->list[n].port);
 	kb_advertised_put(msg, listeners->advertised[n], KBROKER_A_LISTENER_ADVERTISED_HOST,
 			  KBROKER_A_LISTENER_ADVERTISED_PORT);
-	if (kb_opt_has("listener-user")) {
+	if (listeners->list[n].unix_users) {
+		nla_put_flag(msg, KBROKER_A_LISTENER_UNIX_USERS);
+	} else if (kb_opt_has("listener-user")) {
 		get_user(&uid, &gid);
 		kb_put_u32(msg, KBROKER_A_LISTENER_UID, uid);
 		kb_put_u32(msg, KBROKER_A_LISTENER_GID, gid);
@@ -691,13 +724,26 @@ const char *kb_acls_command(const char *name)
 				"kbroker broker alter --config authorizer.class.name=StandardAuthorizer";
 }
 
-/* the people whom the most open of @listeners serves */
+/* Returns the remedy for local clients, which only a standalone broker has. */
+static const char *unix_users_advice(const char *name)
+{
+	struct kb_running running;
+
+	kb_running_get(name, &running);
+	return running.member ? "" :
+	       ". For local clients, use 'kbroker listener add --unix-users' instead, where each acts as its Unix user";
+}
+
+/* the people whom the most open of @listeners serves as the broker's owner; NULL: nobody */
 static const char *audience(const struct kb_listeners *listeners)
 {
-	const char *who = "every user who logs in";
+	const char *who = NULL;
 	size_t i;
 
 	for (i = 0; i < listeners->count; i++) {
+		if (listeners->list[i].unix_users)
+			continue;
+		who = who ?: "every user who logs in";
 		if (kb_authenticates(&listeners->list[i]))
 			continue;
 		if (!kb_is_loopback(listeners->list[i].address))
@@ -738,7 +784,7 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
 		return;
 	/* In a guest, only the launcher knows who can reach a listener, and it warns by itself. */
-	if (!access(KB_GUEST_MARK, F_OK))
+	if (!access(KB_GUEST_MARK, F_OK) || !audience(listeners))
 		return;
 	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &modes) ||
 	    !modes.name[0])
@@ -752,8 +798,9 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	if (!modes.restricted)
 		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &modes);
 	if (modes.restricted)
-		kb_warn("Kafka clients act as %s: %s can now read, write and delete topics. If you trust them all, do nothing. Otherwise run '%s', which refuses each client until 'kbroker acl add' allows it",
-			kb_user_name(modes.uid, user), audience(listeners), kb_acls_command(modes.name));
+		kb_warn("Kafka clients act as %s: %s can now read, write and delete topics. If you trust them all, do nothing. Otherwise run '%s', which refuses each client until 'kbroker acl add' allows it%s",
+			kb_user_name(modes.uid, user), audience(listeners),
+			kb_acls_command(modes.name), unix_users_advice(modes.name));
 }
 
 /** kb_listeners_have_tls() - whether a --listener asks for TLS */

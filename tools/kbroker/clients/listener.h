@@ -50,6 +50,7 @@
  * @tls: with TLS
  * @sasl: clients must authenticate
  * @data_only: it serves only producers and consumers
+ * @unix_users: each client acts as the Unix user of its socket
  */
 struct kb_endpoint {
 	char name[KBROKER_LISTENER_NAME_MAX + 1];
@@ -58,6 +59,7 @@ struct kb_endpoint {
 	bool tls;
 	bool sasl;
 	bool data_only;
+	bool unix_users;
 };
 
 /**
@@ -81,7 +83,6 @@ const char *kb_listener_skip_name(const char *text);
 bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
 int kb_listeners_describe(struct kb_listeners *listeners, const char *text);
-int kb_listeners_limit(struct kb_listeners *listeners, const char *text);
 uint8_t kb_mechanism_parse(const char *name);
 uint8_t kb_mechanisms_given(void);
 bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid);
@@ -89,6 +90,7 @@ int kb_listener_check_user(void);
 int kb_advertised_check(void);
 int kb_listeners_check(void);
 int kb_listeners_check_ports(const struct kb_listeners *listeners);
+int kb_listeners_check_unix_users(const struct kb_listeners *listeners);
 int kb_listeners_of_start(struct kb_listeners *listeners);
 const char *kb_tls_option(const struct kb_endpoint *end, const char *option);
 uint8_t kb_mechanisms_of(const struct kb_endpoint *end);

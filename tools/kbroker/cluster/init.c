@@ -297,8 +297,8 @@ static int check_node(struct kb_setup *setup, struct kb_running *running)
 	kb_running_get(kb_broker_name(), running);
 	if (ret == KB_OK)
 		ret = kb_setup_check_broker(setup, running);
-	if (ret == KB_OK && !running->found)
-		ret = kb_setup_check_logs(setup);
+	if (ret == KB_OK)
+		ret = running->found ? kb_setup_check_unix_users() : kb_setup_check_logs(setup);
 	if (running->found)
 		setup->id = running->id;
 	else if (setup->id < 0)

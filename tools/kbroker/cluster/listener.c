@@ -105,6 +105,34 @@ bool kb_setup_has_listener(const struct kb_setup *setup)
 	return at.found || at.in_the_way;
 }
 
+static void take_unix_users(const struct kb_nl_msg *msg, void *arg)
+{
+	if (msg->attrs[KBROKER_A_LISTENER_UNIX_USERS])
+		*(uint32_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+}
+
+/** kb_setup_check_unix_users() - refuse a running broker that has a listener with --unix-users */
+int kb_setup_check_unix_users(void)
+{
+	struct kb_nl nl;
+	uint32_t id = 0;
+	int ret;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP),
+			 take_unix_users, &id);
+	if (ret)
+		ret = kb_nl_refused(&nl, ret, NULL, "cannot list the broker's listeners");
+	kb_nl_close(&nl);
+	if (ret != KB_OK || !id)
+		return ret;
+	return kb_fail(EOPNOTSUPP,
+		       "delete it with 'kbroker listener delete', and from the configuration file",
+		       "listener %u has --unix-users, but the clients of a cluster also connect to other machines, which cannot identify them",
+		       id);
+}
+
 /**
  * kb_setup_add_listener() - make the broker listen where the other nodes expect it
  * @setup: address and port

@@ -134,6 +134,7 @@ int kb_listeners_have_port(const struct kb_setup *node);
 bool kb_setup_has_listener(const struct kb_setup *setup);
 int kb_setup_try_listener(const struct kb_setup *setup);
 int kb_setup_add_listener(const struct kb_setup *setup);
+int kb_setup_check_unix_users(void);
 int kb_setup_finish_listener(const struct kb_setup *setup, bool missing);
 int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 

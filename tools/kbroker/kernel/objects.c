@@ -245,6 +245,7 @@ const struct kb_attr_def kb_listener_attrs[] = {
 	{ KBROKER_A_LISTENER_SASL, KB_ATTR_BITS, "sasl", WORDS(mechanisms) },
 	{ KBROKER_A_LISTENER_DATA_ONLY, KB_ATTR_FLAG, "data_only" },
 	{ KBROKER_A_LISTENER_UID_GIVEN, KB_ATTR_FLAG, "uid_given" },
+	{ KBROKER_A_LISTENER_UNIX_USERS, KB_ATTR_FLAG, "unix_users" },
 	{ KBROKER_A_LISTENER_NAME, KB_ATTR_TEXT, "name" },
 	{ 0 }
 };
@@ -270,6 +271,7 @@ const struct kb_attr_def kb_connection_attrs[] = {
 	{ KBROKER_A_CONNECTION_TLS, KB_ATTR_TEXT, "tls" },
 	{ KBROKER_A_CONNECTION_SUBJECT, KB_ATTR_TEXT, "subject" },
 	{ KBROKER_A_CONNECTION_PRINCIPAL, KB_ATTR_TEXT, "principal" },
+	{ KBROKER_A_CONNECTION_UID, KB_ATTR_U32, "uid" },
 	{ 0 }
 };
 

@@ -224,7 +224,7 @@ struct kb_snap_aside {
  * @closed: why it is closed, or NULL
  * @connections: open connections
  * @accepted: connections so far
- * @refused: connections refused because of a limit
+ * @refused: connections refused because of a limit or an unidentified client
  * @malformed: connections that sent a malformed request
  */
 struct kb_snap_listener {

@@ -150,7 +150,8 @@ static void listener_metrics(const struct metrics *m)
 			m->now->listeners[i].address, m->now->listeners[i].connections);
 	listener_metric(m, "kbroker_listener_accepted_total", "Connections accepted.",
 			offsetof(struct kb_snap_listener, accepted));
-	listener_metric(m, "kbroker_listener_refused_total", "Connections closed because there were too many.",
+	listener_metric(m, "kbroker_listener_refused_total",
+			"Connections closed because of a limit or an unidentified client.",
 			offsetof(struct kb_snap_listener, refused));
 	listener_metric(m, "kbroker_listener_malformed_total", "Connections closed because of a malformed request.",
 			offsetof(struct kb_snap_listener, malformed));
