@@ -121,6 +121,7 @@ void machine_init(void)
 	kafka_init();
 	login_init();
 	tls_init();
+	unix_client_init();
 	tier_init();
 	device_init();
 	netlink_init();

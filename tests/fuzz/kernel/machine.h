@@ -65,6 +65,9 @@ int kafka_garble(void);
 /* tls.c */
 void tls_init(void);
 
+/* unix_client.c */
+void unix_client_init(void);
+
 /* records.c: what the step says of records, as a batch or in the record format of devices */
 struct kbr_str build_batches(bool transactional, u64 end);
 struct kbr_str build_record(void);

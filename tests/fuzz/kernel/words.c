@@ -16,7 +16,7 @@
 #define TXNS	"x y x# x% null x*1024 x*1025"
 #define MEMBERS	"$member_id $member_id@0 $member_id@1 $member_id@2 $member_id% $leader m# m% m"
 #define USERS	"alice bob u% ANONYMOUS a=3Db a,b"
-#define PRINCIPALS "User:alice User:bob User:* User:ANONYMOUS User:u% Group:x alice"
+#define PRINCIPALS "User:alice User:bob User:* User:ANONYMOUS User:unix:1000 User:u% Group:x alice"
 #define TIMES	"0 1 100 1000 6000 10000 45000 60000 300000 1800000"
 #define NODES	"1 2 3 -1 %"
 #define LISTS	"ints:1 ints:2 ints:1,2 ints:2,1 ints:1,2,3 ints:1,1 ints:3 ints:"
