@@ -1289,6 +1289,8 @@ static void kbr_sf_test_txn_reset(struct kunit *test)
 	a->members = 0;
 	kbr_sf_let_go(a);
 	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	/* A message that waits for the node would keep the device group alive. */
+	kbr_sf_hear(&st, a, 0);
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit(st.gt, NULL, "t", 0, 2), 0);
 	kbr_sf_end_txn(&st, 7, false);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(list_empty(&st.gt->group->devsets)));
