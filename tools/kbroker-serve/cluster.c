@@ -21,8 +21,10 @@
 #include "serve/program.h"
 
 #define TOKEN		"KBROKER_CLUSTER_TOKEN"
+#define DELAY		"KBROKER_SERVE_STOP_DELAY"
 #define TOKEN_FILE_MAX	1024
 #define BROKER_PORT	9095
+#define DELAY_MAX_MS	60000
 
 /* The daemons of all nodes as HOST:PORT */
 static char *peers[KS_PEERS_MAX + 1];
@@ -94,13 +96,24 @@ static int read_tls(struct ks_cluster *cluster)
 	return kb_usage("KBROKER_SERVE_CLUSTER_TLS: '%s' is neither true nor false", word);
 }
 
+static int read_stop_delay(struct ks_cluster *cluster)
+{
+	const char *text = ks_option("stop-delay", DELAY);
+
+	if (!text)
+		return KB_OK;
+	return kb_arg_span(kb_opt_has("stop-delay") ? "--stop-delay" : DELAY,
+			   kt_trim(kb_strdup(text), KT_SPACES), 0, DELAY_MAX_MS,
+			   &cluster->stop_delay_ms);
+}
+
 int ks_cluster_read(struct ks_plan *plan)
 {
 	const char *port = ks_option("replication-port", "KBROKER_SERVE_REPLICATION_PORT");
 	const char *own = ks_option("cluster", "KBROKER_SERVE_CLUSTER");
 	const char *list = ks_option("join", "KBROKER_SERVE_JOIN");
 	int64_t number = BROKER_PORT;
-	int ret = read_tls(&plan->cluster);
+	int ret = read_tls(&plan->cluster) ?: read_stop_delay(&plan->cluster);
 	char *item;
 
 	if (ret == KB_OK && port)
@@ -295,7 +308,9 @@ int kb_serve_token(int argc, char **argv)
 
 static int check(const struct ks_plan *plan)
 {
-	static const char *const options[] = { "cluster-tls", "replication-port", "token-file" };
+	static const char *const options[] = {
+		"cluster-tls", "replication-port", "stop-delay", "token-file",
+	};
 
 	for (size_t i = 0; !plan->cluster.host && i < ARRAY_SIZE(options); i++)
 		if (kb_opt_has(options[i]))
@@ -351,6 +366,7 @@ int ks_cluster_queue(struct ks_plan *plan)
 	ks_control_set("cluster-broker-port", "%d", cluster->broker_port);
 	if (cluster->tls)
 		ks_control_set("cluster-tls", "1");
+	ks_control_set("cluster-stop-delay", "%" PRId64, cluster->stop_delay_ms);
 	if (plan->node_id >= 0)
 		ks_control_set("cluster-node-id", "%" PRId64, plan->node_id);
 	qsort(peers, peer_count, sizeof(*peers), compare);

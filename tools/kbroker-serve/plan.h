@@ -51,6 +51,7 @@ struct ks_listener {
  * @broker_port: the port at which other brokers reach its broker
  * @has_peers: the other nodes have been listed
  * @tls: --cluster-tls
+ * @stop_delay_ms: --stop-delay
  */
 struct ks_cluster {
 	const char *host;
@@ -58,6 +59,7 @@ struct ks_cluster {
 	uint16_t broker_port;
 	bool has_peers;
 	bool tls;
+	int64_t stop_delay_ms;
 };
 
 /**

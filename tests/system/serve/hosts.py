@@ -2,6 +2,7 @@
 """Three launchers form a cluster with TLS, and never a second one."""
 import contextlib
 import signal
+import time
 from pathlib import Path
 
 from listener_client import array, string
@@ -21,6 +22,9 @@ def refusals():
          "(?s)passphrase.*kbroker-serve token")
     ends("--cluster needs --join", call(*node[:2]), 2, "--join")
     ends("--join needs --cluster", call(*node[2:]), 2, "--cluster")
+    ends("so does --stop-delay", call("--stop-delay", "5s"), 2, "needs --cluster")
+    ends("a delay needs a unit", call(*node, env={"KBROKER_SERVE_STOP_DELAY": "5\r"}), 2,
+         "KBROKER_SERVE_STOP_DELAY: 5 needs a unit")
     ends("a node must sync", call(*node, "--temporary"), 2, "never syncs")
     voters = "controller.quorum.voters=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093\n"
     for name, text, pattern in (
@@ -67,6 +71,25 @@ def stop_leader(nodes):
                                      ("controller", hand_overs() != before)) if moved}
 
 
+def stop_with_delay(node, other):
+    def answer():
+        try:
+            with contextlib.closing(connect(host=node.address)) as client:
+                client.send(METADATA, 0, array([]))
+                return client.receive()
+        except (EOFError, OSError) as error:
+            return type(error)
+
+    node.start("--stop-delay", "1m")
+    node.ready()
+    wait_until_whole(other)
+    node.launcher.process.terminate()
+    wait_for(lambda: len(other.brokers()) == 2, PATIENCE)
+    equal("with --stop-delay, a node that the others no longer list resets its clients",
+          [time.sleep(0.2) or answer() for _ in range(10)], [ConnectionResetError] * 10)
+    node.launcher.crash()
+
+
 def life():
     token = new_token()
     nodes = one, two, three = [Node(n, token, "--cluster-tls", "--topic", "t") for n in (1, 2, 3)]
@@ -107,6 +130,7 @@ def life():
          call("--data", two.data, "cluster", "rescue", "--yes"), 1,
          r"ports are closed\n.*without --no-broker")
     two.launcher.end(signal.SIGTERM)
+    stop_with_delay(two, one)
     two.start()
     two.ready()
     wait_until_whole(one)

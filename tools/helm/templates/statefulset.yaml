@@ -108,6 +108,11 @@ spec:
             - {name: KBROKER_SERVE_WEB_TOKEN_FILE, value: /run/secrets/tokens/web-token}
             - {name: KBROKER_SERVE_VOLUME_SIZE, value: {{ quote .Values.storage.size }}}
             - {name: KBROKER_SERVE_PROBE_PORT, value: "9309"}
+            {{- /*
+            A pod loses its network before its Service forgets it, and a client that connects in
+            between gets no answer until it times out. After this delay, clients no longer try.
+            */}}
+            - {name: KBROKER_SERVE_STOP_DELAY, value: 5s}
             - {name: KBROKER_SERVE_METRICS, value: {{ .Values.metrics.enabled |
                 ternary "open" "token" }}}
             - {name: PROTOCOL, value: {{ include "kbroker.protocol" . }}}

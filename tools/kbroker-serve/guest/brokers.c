@@ -207,6 +207,16 @@ static void stop_daemon(int node)
 	run_captured(AT(node, "cluster", "stop"), NULL);
 }
 
+/*
+ * The ports stay open, and reset each connection. librdkafka reconnects to a stopped broker until
+ * it has new metadata, and a reset makes it ask for that, which a refusal does not. If the node's
+ * address vanished first, the client would wait 30 seconds for an answer to its SYN.
+ */
+static void turn_clients_away(void)
+{
+	usleep(atoi(setting("cluster-stop-delay") ?: "0") * 1000);
+}
+
 void brokers_stop(void)
 {
 	readiness_end();
@@ -214,6 +224,7 @@ void brokers_stop(void)
 	if (setting("cluster-host"))
 		hosts_hand_over();
 	each_node(stop_broker);
+	turn_clients_away();
 	if (has_daemons())
 		each_node(stop_daemon);
 }

@@ -32,7 +32,7 @@ static const struct kb_help_group serve_options[] = {
 	{ "Tiered storage", "remote-storage s3-config key-file" },
 	{ "Topics and configuration", "topic config setup" },
 	{ "Network", "port bind advertise listener advertised-listener web-port no-web" },
-	{ "Cluster", "nodes cluster join token-file cluster-tls replication-port" },
+	{ "Cluster", "nodes cluster join token-file cluster-tls replication-port stop-delay" },
 	{ "Authentication", "sasl sasl-mechanism listener-user" },
 	{ "TLS and mTLS", "tls certificate key client-ca client-auth principal-rules" },
 	{ "Access to the host", "share host-files outbound" },

@@ -18,6 +18,7 @@ static const struct kb_opt serve_opts[] = {
 	  "file with the cluster token (default: $KBROKER_CLUSTER_TOKEN)" },
 	{ "cluster-tls", 0, NULL, "encrypt traffic between nodes with TLS" },
 	{ "replication-port", 0, "PORT", "port for inter-broker traffic (default: 9095)" },
+	{ "stop-delay", 0, "TIME", "turn clients away for this long before the node exits" },
 	{ "rack", 0, "NAME", "this node's rack or zone in that cluster" },
 	{ "topic", 't', "NAME[:PARTITIONS]", "create this topic unless it exists; repeatable" },
 	{ "config", 'c', "FILE|NAME=VALUE",
