@@ -3,6 +3,7 @@
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from ledger import QUIET
+from waits import wait_for
 
 
 def create_topic(settings, name, partitions):
@@ -15,7 +16,8 @@ def metadata(settings, seconds=60):
 
 
 def replicas(settings, topic):
-    partitions = metadata(settings).topics[topic].partitions
+    # The broker that answers may hear of a new topic a moment after the one that has created it.
+    partitions = wait_for(lambda: metadata(settings).topics.get(topic), 60).partitions
     return [sorted(partitions[index].replicas) for index in sorted(partitions)]
 
 

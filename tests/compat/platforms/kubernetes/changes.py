@@ -30,7 +30,7 @@ def disk_size(release, index):
     return float(re.search(r"^kbroker_disk_size_bytes\S* (\S+)", text, re.M)[1])
 
 
-def install(release):
+def install(release, logs):
     done = call("kubectl", "-n", release.namespace, "run", "plain", "--image=none",
                 "--dry-run=server")
     say('violates PodSecurity "restricted' in done.stderr, "the namespace is restricted",
@@ -45,7 +45,7 @@ def install(release):
     equal("a new topic has three replicas", admin.replicas(settings, TOPIC),
           [[0, 1, 2]] * PARTITIONS)
     equal("the metrics need the token", fetch(f"{release.web(0)}/metrics")[0], 401)
-    return Ledger(settings, TOPIC, PARTITIONS)
+    return Ledger(settings, TOPIC, PARTITIONS, (logs.lines, release.daemon_lines))
 
 
 def update(release, ledger):

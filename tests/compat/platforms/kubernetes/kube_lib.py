@@ -11,6 +11,7 @@ import threading
 import time
 import urllib.error
 import urllib.request
+from datetime import datetime, timezone
 from pathlib import Path
 
 from tap import diag, equal, say
@@ -45,6 +46,11 @@ def fetch(url, token=None):
             return page.status, page.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, ""
+
+
+def stamp(seconds):
+    """The time as the logs of pods and daemons begin with it"""
+    return f"{datetime.fromtimestamp(seconds, timezone.utc):%FT%T.%f}"[:-3]
 
 
 def is_ready(pod):
@@ -128,6 +134,15 @@ class Release:
         return json.loads(self.kubectl("exec", f"{NAME}-{index}", "--", "kbroker-serve", *words,
                                        "--json"))
 
+    def daemon_lines(self):
+        """The daemons' logs are on the disks, so they include those of earlier pods."""
+        for index in self.pods():
+            done = call("kubectl", "-n", self.namespace, "exec", f"{NAME}-{index}", "--",
+                        "kbroker-serve", "exec", "tail", "-n500", "/var/lib/kbroker/daemon1/log",
+                        errors="replace")
+            for line in done.stdout.splitlines():
+                yield f"{line[:23]} daemon {index}: {line.partition(' ')[2]}"
+
     def status(self):
         return self.serve(0, "cluster", "status")
 
@@ -166,8 +181,19 @@ class Logs:
                     self.files[path] = open(path, errors="replace")
             time.sleep(0.2)
 
+    def texts(self):
+        files = self.files.copy()
+        for file in files.values():
+            file.seek(0)
+        return {path: file.read() for path, file in files.items()}
+
+    def lines(self):
+        for path, text in self.texts().items():
+            for line in text.splitlines():
+                yield f"{line[:23]} {path.split('_')[1]}: {line.split(' ', 3)[-1]}"
+
     def check(self):
-        texts = {path: file.read() for path, file in self.files.copy().items()}
+        texts = self.texts()
         say(any("kbroker is running" in text for text in texts.values()) and secrets,
             "the brokers' logs and their secrets are known")
         again = [path for path in texts if not path.endswith("/0.log")]

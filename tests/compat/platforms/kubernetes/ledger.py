@@ -2,18 +2,26 @@
 """An idempotent producer that writes numbers to each partition, and notes what is acknowledged."""
 import contextlib
 import itertools
+import logging
+import os
+import re
 import threading
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 
-from kube_lib import PATIENCE
+from kube_lib import PATIENCE, stamp
 from tap import diag, equal, say
 from waits import wait_for
 
 # librdkafka would report each connection that a restart closes.
 QUIET = {"log_level": 2}
 PADDING = b" " * 200
+# The lines of librdkafka's debug log that tell about connections and leaders
+TELLING = re.compile(r"^(FAIL|RECONNECT|REQERR|LEADER) |Connecting to|-> UP|\d brokers,")
+NOISE = r"\[[^]]*\] \[thrd:[^]]*\]: |\.test-\S*:9092/\d+"
+# A connection that hangs may have begun this many seconds before a pause.
+PRELUDE = 35
 
 
 def read(settings, topic, partitions):
@@ -34,15 +42,29 @@ def read(settings, topic, partitions):
     return values
 
 
-class Ledger:
-    """The producer has librdkafka's default timeouts and backoffs."""
+class ClientLog(logging.Logger):
+    def __init__(self):
+        super().__init__("client")
+        self.lines = []
 
-    def __init__(self, settings, topic, partitions):
-        self.settings, self.topic = settings, topic
+    def handle(self, record):
+        if TELLING.search(text := record.getMessage()):
+            self.lines.append(f"{stamp(record.created)} client: {re.sub(NOISE, '', text)}")
+
+
+class Ledger:
+    """The producer has librdkafka's default timeouts and backoffs.
+
+    Each of the sources is a function that returns lines of logs, which begin with their times."""
+
+    def __init__(self, settings, topic, partitions, sources):
+        log = ClientLog()
+        self.settings, self.topic, self.sources = settings, topic, (*sources, log.lines.copy)
         # For each partition, the number and the time of each acknowledgement
         self.acks = [[] for _ in range(partitions)]
         self.sent, self.errors, self.done = 0, [], threading.Event()
-        self.producer = Producer(settings | QUIET | {"enable.idempotence": True, "acks": "all"})
+        self.producer = Producer(settings | {"enable.idempotence": True, "acks": "all",
+                                             "debug": "broker,topic,metadata"}, logger=log)
         self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()
         self.catch_up()
@@ -77,11 +99,23 @@ class Ledger:
         firsts = [len(each) - 1 for each in self.acks]
         yield
         self.catch_up()
-        pauses = [max(b[1] - a[1] for a, b in itertools.pairwise(acks[first:]))
+        pauses = [max((b[1] - a[1], a[1]) for a, b in itertools.pairwise(acks[first:]))
                   for acks, first in zip(self.acks, firsts)]
-        diag(f"The longest pauses in {name}: {' '.join(f'{each:.2f}' for each in pauses)} s")
+        diag(f"The longest pauses in {name}: {' '.join(f'{each:.2f}' for each, _ in pauses)} s, "
+             f"at a load of {os.getloadavg()[0]:.1f}")
         if limit:
-            say(max(pauses) < limit, f"{name} pauses writes for less than {limit} s")
+            length, begin = max(pauses)
+            say(length < limit, f"{name} pauses writes for less than {limit} s")
+            if length >= limit:
+                self.explain(begin + time.time() - time.monotonic(), length)
+
+    def explain(self, begin, length):
+        """Prints what all logs have said before and during a pause."""
+        lines = [line for source in self.sources for line in source()]
+        lines += f"{stamp(begin)} THE PAUSE BEGINS", f"{stamp(begin + length)} THE PAUSE ENDS"
+        first, last = stamp(begin - PRELUDE), stamp(begin + length + 1)
+        diag("\n".join(line[11:] for line in sorted(lines, key=lambda each: each[:23])
+                       if first <= line <= last))
 
     def stop(self):
         self.done.set()

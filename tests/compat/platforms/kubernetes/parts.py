@@ -36,7 +36,7 @@ def main(chosen):
     logs = Logs()
     if loaded := [name for name in chosen if name in UNDER_LOAD]:
         with Release() as release:
-            ledger = timed("install", changes.install, release)
+            ledger = timed("install", changes.install, release, logs)
             for name in loaded:
                 timed(name, UNDER_LOAD[name], release, ledger)
             ledger.check()
