@@ -8,6 +8,7 @@ from device_lib import kbroker, topic
 from queue_lib import numbered, put, run_parts
 from tap import equal, say
 from transform_lib import described, drain, outputs, produce, start, stored, values
+from waits import wait_for
 from work_lib import ends
 
 RECORDS = ({"key": "k", "payload": "two\nlines", "headers": ["h", "1", "null", None], "ts": 5},
@@ -83,6 +84,18 @@ def partitions(name):
               [b"%d %d %d" % (partition, partition, n) for n in range(120)])
 
 
+def grows(name):
+    outputs(name)
+    transform = start(name, "", "cat")
+    for count in range(1, 4):
+        put(name, b"a")
+        wait_for(lambda: len(values("grows.out")) == count)
+        if count == 1:
+            kbroker("topic", "alter", "grows.out", "--partitions", "2")
+    transform.terminate()
+    ends("new partitions of the output are reported", transform, 0, "now has 2 partitions")
+
+
 def keys(name):
     outputs(name, partitions=3)
     topic("keys.wanted", 3)
@@ -132,4 +145,4 @@ def refusals(name):
           [["refusals.out"], ["refusals.dead"], [":command"]])
 
 
-run_parts(lines, large, batches, records, partitions, keys, grep, refusals)
+run_parts(lines, large, batches, records, partitions, grows, keys, grep, refusals)
