@@ -578,7 +578,8 @@ static void kbr_partition_count_expired(struct kbr_topic *topic, const struct kb
 
 		if (likely(age_ms <= retention_ms))
 			continue;
-		if (age_ms > READ_ONCE(mishaps->expired_oldest_ms))
+		if (age_ms > READ_ONCE(mishaps->expired_oldest_ms) ||
+		    kbr_clock_mono_ms() - READ_ONCE(mishaps->expired_ms) > 24 * 3600 * MSEC_PER_SEC)
 			WRITE_ONCE(mishaps->expired_oldest_ms, age_ms);
 		WRITE_ONCE(mishaps->expired_ms, kbr_clock_mono_ms());
 		atomic64_add(batch->records_count, &mishaps->expired);

@@ -1322,7 +1322,9 @@ attribute-sets:
         name: expired-oldest-ms
         type: u64
         byte-order: big-endian
-        doc: The greatest age, in milliseconds, that one of those batches had on arrival.
+        doc: |
+          The greatest age, in milliseconds, that one of those batches had on arrival.
+          It is reset after a day without such batches.
   -
     name: topic-record
     subset-of: topic
