@@ -252,7 +252,11 @@ bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *
 
 static bool kbr_client_owns(const struct kbr_client *client, const struct kbr_topic *topic)
 {
-	return kbr_client_is_owner(client) || uid_eq(client->cred->fsuid, READ_ONCE(topic->uid));
+	kuid_t uid = client->cred->fsuid;
+
+	/* Most topics belong to root, so uid 0 owns them only with root's capabilities. */
+	return kbr_client_is_owner(client) ||
+	       (uid_eq(uid, READ_ONCE(topic->uid)) && !uid_eq(uid, GLOBAL_ROOT_UID));
 }
 
 static bool kbr_client_mode_shows(const struct kbr_client *client, const struct kbr_topic *topic)
@@ -314,6 +318,11 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *name,
 			enum kbr_acl_operation operation)
 {
+	/* Whoever names an id fences its producer. Devices cannot, so a Unix user needs an ACL. */
+	if (client->process && kbr_access_uses_acls(client->broker) &&
+	    !kbr_client_is_owner(client) &&
+	    !kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0)))
+		return false;
 	if (client->trusted || !kbr_client_uses_acls(client))
 		return kbr_client_passes(client, true, operation, KBR_ACL_TXN, name->at, name->len);
 	return kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));

@@ -26,6 +26,7 @@ PORT = 9092
 ADDRESS = ("127.0.0.1", PORT)
 ANN, BOB, READERS = 4001, 4002, 4100
 OFFSET_COMMIT, CREATE_TOPICS = 8, 19
+DELETE_TOPICS = 20
 UNKNOWN_TOPIC, DENIED, GROUP_DENIED, TXN_DENIED = 3, 29, 30, 53
 CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
 TOPICS = {"anns": ("--owner", str(ANN), "--mode", "0600"),
@@ -126,6 +127,11 @@ def create(client, name):
     return reader.take("h")
 
 
+def delete_topic(client, name):
+    client.send(DELETE_TOPICS, 1, array([string(name)]) + struct.pack(">i", 5000))
+    return struct.unpack(">h", client.receive().data[-2:])[0]
+
+
 def commit(client, group):
     client.send(OFFSET_COMMIT, 2, string(group) + struct.pack(">i", -1) + string("") +
                 struct.pack(">q", -1) +
@@ -197,6 +203,8 @@ def modes():
     has_rights("the same user without it", user(BOB), "-- -- -- rw")
     has_rights("root of a user namespace", user(BOB, contained=True), "-- -- -- rw")
     has_rights("uid 0 in a user namespace", user(0, contained=True), "-- rw rw rw")
+    equal("only the machine's root deletes root's topic",
+          delete_topic(client_of(user(0, contained=True)), "public"), DENIED)
     equal("only the machine's root creates topics",
           [create(client_of(who), "made") for who in (user(ANN), user(0, contained=True), ROOT)],
           [DENIED, DENIED, 0])
@@ -347,6 +355,10 @@ def acls():
     equal("they cover groups and transactional ids",
           [commit(ann, "billing"), commit(ann, "other"), commit(bob, "billing"),
            ann.producer_id("pay")[0]], [GROUP_DENIED, 0, 0, TXN_DENIED])
+    kbroker("acl", "add", f"User:unix:{BOB}", "write", "transactional-id:bobs")
+    equal("a transactional id needs an ACL, or any user could fence its producer",
+          [bob.producer_id("pay")[0], bob.producer_id("bobs")[0] == TXN_DENIED],
+          [TXN_DENIED, False])
     kbroker("acl", "add", f"User:unix:{BOB}", "read", "topic:public", "--deny")
     has_rights("a user without a mapping has its own principal", user(BOB), "-- -- -- -w", bob)
     kbroker("acl", "add", "*", "write", "topic:public", "--deny")
