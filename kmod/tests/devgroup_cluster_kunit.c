@@ -1216,7 +1216,7 @@ static void kbr_sf_test_txn_refusals(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 7, -1, 10), 0);
 	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 8, 5, 10), KBR_KAFKA_ILLEGAL_GENERATION);
 	kbr_sf_end_txn(&st, 7, true);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!data_race(kbr_sf_devgroup(&st)->parts[0]->pending)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!READ_ONCE(kbr_sf_devgroup(&st)->parts[0]->pending)));
 	KUNIT_EXPECT_EQ(test, kbr_sf_store(&st, a, 8, 5, 20), KBR_KAFKA_ILLEGAL_GENERATION);
 
 	KUNIT_EXPECT_EQ(test, kbr_sf_ask_store(&st, a, &late, 10, 20), KBR_KAFKA_INVALID_TXN_STATE);
