@@ -1,16 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """The formats, partitions and options of "kbroker transform"."""
+import contextlib
 import json
 import subprocess
+from types import SimpleNamespace
 
-from device_lib import kbroker, topic
+from device_lib import DIR, kbroker, topic
+from listener_client import HOST, listen
 from queue_lib import numbered, put, run_parts
 from tap import equal, say
 from transform_lib import described, drain, outputs, produce, start, stored, values
+from txn_client import Producer
 from waits import wait_for
 from work_lib import ends
 
+# libkbroker itself waits this long for missing partitions.
+SHARE_SECONDS = 5
 RECORDS = ({"key": "k", "payload": "two\nlines", "headers": ["h", "1", "null", None], "ts": 5},
            {"key_base64": "/wA=", "payload_base64": "AP8K", "ts": 6},
            {"key": "", "payload": None, "ts": 7})
@@ -56,6 +62,32 @@ def batches(name):
     put(name, *numbered(7))
     ends("the command runs once for each batch", drain(name, "--batch-records 3", "wc -l"), 0)
     equal("whose size has a limit", values("batches.out"), [b"3", b"3", b"1"])
+
+
+def floods(name):
+    outputs(name)
+    put(name, *numbered(300))
+    script = f"wc -l >&2; ! mkdir {DIR}/full 2>&- || yes $(printf %065535d 0) | head -c 64M"
+    equal("a batch does not grow after one with the most output",
+          drain(name, "-q -z lz4 --batch-bytes 1M --timeout 1h", script).communicate(timeout=120),
+          ("", "100\n" * 3))
+
+
+def withheld(name):
+    outputs(name)
+    put(name, b"a", b"b")
+    listen()
+    client = Producer([SimpleNamespace(id=1, address=HOST)], name, 1)
+    client.init(60000)
+    client.commit_offset((name, 0), 1, 60)
+    transform = drain(name, "", "cat")
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        transform.wait(SHARE_SECONDS + 1)
+    equal("--idle waits for a partition whose offset is in a transaction", transform.poll(), None)
+    client.end(True)
+    client.close()
+    ends("and ends after that", transform, 0)
+    equal("with the rest of its records", values("withheld.out"), [b"b"])
 
 
 def records(name):
@@ -111,7 +143,7 @@ def keys(name):
 def grep(name):
     outputs(name)
     put(name, b"hay")
-    ends("grep without a match names the option", start(name, "DEAD", "grep", "needle"), 1,
+    ends("grep without a match names the option", start(name, "DEAD", "grep", "needle"), 2,
          "--success 1")
     ends("also in a script", drain(name, "DEAD", "grep needle"), 1, "--success 1")
     put(name, b"needle", b"straw")
@@ -123,6 +155,7 @@ def grep(name):
 
 def refusals(name):
     outputs(name)
+    topic("compacted", 1, "cleanup.policy=compact")
     kbroker("group", "reset-offsets", "q", "--queue", "--topic", name, "--to-earliest")
     for words, status, cause in (
             ("refusals refusals -G g cat", 2, "cycle"),
@@ -132,12 +165,13 @@ def refusals(name):
             ("refusals refusals.out -G g --timeout 30 cat", 2, "needs a unit"),
             ("refusals refusals.out -G g --success 256 cat", 2, "--success"),
             ("refusals refusals.out -G g --partitioner crc32 cat", 2, "lines have no keys"),
-            ("refusals refusals.out -G q cat", 1, "is a queue"),
+            ("refusals refusals.out -G q cat", 2, "is a queue"),
+            ("refusals compacted -G g cat", 2, "lines have no keys"),
             ("refusals missing -G g cat", 1, "kbroker topic create missing"),
             ("refusals __consumer_offsets -G g cat", 1, "only the broker writes"),
             ("refusals refusals.out -G g no-such-program", 127, "cannot run no-such-program")):
-        done = subprocess.run(["kbroker", "transform", *words.split()], capture_output=True,
-                              text=True, timeout=60, check=False)
+        done = subprocess.run(["kbroker", "transform", "--idle=1ms", *words.split()],
+                              capture_output=True, text=True, timeout=60, check=False)
         say(done.returncode == status and cause in done.stderr, f"{words} is refused", done.stderr)
     equal("topics and commands are completed",
           [kbroker("completion", "words", "--", "transform", *words).split()
@@ -145,4 +179,5 @@ def refusals(name):
           [["refusals.out"], ["refusals.dead"], [":command"]])
 
 
-run_parts(lines, large, batches, records, partitions, grows, keys, grep, refusals)
+run_parts(lines, large, batches, floods, withheld, records, partitions, grows, keys, grep,
+          refusals)

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """How "kbroker transform" finds bad records, and tells them from a broken command."""
+import glob
 import re
 import shlex
+import subprocess
 import time
 
 from device_lib import DIR, kbroker
@@ -10,7 +12,7 @@ from queue_lib import numbered, put, run_parts
 from tap import equal, say
 from transform_lib import described, drain, outputs, produce, shell, stored, values
 from waits import wait_for
-from work_lib import ends, says
+from work_lib import ends
 
 PICKY = "exec sed /bad/q3"
 
@@ -118,19 +120,79 @@ def breaks(name):
     equal("without a dead letter", values("breaks.dead"), [])
 
 
+def outage(name):
+    outputs(name)
+    put(name, b"a")
+    drain(name, "", "cat").communicate(timeout=60)
+    put(name, b"b")
+    ends("an outage that ends after the third attempt blames no record",
+         drain(name, "DEAD", f"cat; echo >>{DIR}/runs; [ $(wc -l <{DIR}/runs) -gt 3 ]"), 0,
+         "succeeded on a retry")
+    equal("which has its output", (values("outage.out"), values("outage.dead")), ([b"a", b"b"], []))
+
+
 def trickles(name):
     outputs(name)
-    transform = shell(name, "DEAD", PICKY)
     put(name, b"bad")
-    say(says(transform, "is now a dead letter"), "the only record of a topic can be a dead letter")
+    ends("the only record of a topic is no dead letter", drain(name, "DEAD", "awk '{exit 3}'"), 1,
+         "every record fails", "trickles:0 --to-offset 1")
     put(name, b"bad")
-    ends("but not the second one, too", transform, 1, "every record fails")
-    ends("nor after a restart", shell(name, "DEAD", PICKY), 1, "every record fails")
+    ends("nor is the second one", drain(name, "DEAD", PICKY), 1, "every record fails")
+    equal("so nothing has moved", values("trickles.dead"), [])
     put(name, b"good")
     ends("until a good one follows", drain(name, "DEAD", PICKY), 0)
-    produce(name, {"payload": "good"}, *[{"payload": None}] * 120)
+    produce(name, {"payload": "good"}, *[{"payload": None}] * 300)
     ends("an endless row of bad records stops it", drain(name, "DEAD", PICKY), 1, "every record")
     equal("after 100 letters", len(values("trickles.dead")), 102)
+    put(name, b"good")
+    ends("a good record far ahead lets it continue", drain(name, "DEAD", PICKY), 0)
+    equal("to the end", (values("trickles.out"), len(values("trickles.dead"))),
+          ([b"good"] * 3, 302))
 
 
-run_parts(stops, letters, causes, output, passing, broken, breaks, trickles)
+def filters(name):
+    outputs(name)
+    options, hay = "DEAD --success 1 --output-format json", [b"hay"] * 70
+    put(name, b"hay", b"pay", b"hay", b"pay", b"hay")
+    ends("records without output do not show that output is accepted",
+         drain(name, options, "grep pay"), 1, "filters/0/1", "no record has valid output")
+    equal("so the wanted ones are no dead letters", values("filters.dead"), [])
+    put(name, *hay[:41], b'{"payload":"1"}', *hay, b"pay", *hay)
+    ends("a rare record with output shows it", drain(name, options, "grep pay"), 0)
+    equal("before and after it", (values("filters.out"), values("filters.dead")),
+          ([b"1"], [b"pay"] * 3))
+
+
+def isolated(name):
+    """In another network namespace, the transform cannot read the configs of its output."""
+    outputs(name, "message.timestamp.before.max.ms=3600000")
+
+    def transform(options=""):
+        command = f"kbroker transform {name} {name}.out -G {name} --format json --idle 1ms"
+        return subprocess.Popen(f"unshare --net {command} {options} cat".split(), text=True,
+                                stderr=subprocess.PIPE)
+
+    old, letters_to = {"payload": "old", "ts": 5}, f"--dead-letters {name}.dead"
+    produce(name, old, old)
+    ends("it stops if the broker refuses all output", transform(letters_to), 1, "isolated/0/0")
+    equal("without a dead letter", values("isolated.dead"), [])
+    produce(name, {"payload": "a"}, old, {"payload": "b"})
+    ends("a record whose output the broker refuses is named", transform(), 65, "isolated/0/0",
+         "does not accept a timestamp")
+    ends("or is a dead letter", transform(letters_to), 0, "isolated/0/3 is now")
+    equal("and the others appear once", (values("isolated.out"), values("isolated.dead")),
+          ([b"a", b"b"], [b"old"] * 3))
+
+
+def corrupt(name):
+    outputs(name)
+    put(name, b"intact")
+    with open(glob.glob(f"{DIR}/**/{name}-0/*.log", recursive=True)[0], "r+b") as segment:
+        segment.seek(segment.read(4096).index(b"intact"))
+        segment.write(b"broken")
+    ends("a corrupt batch has the status of a bad record", drain(name, "", "cat"), 65,
+         "cannot read the next record")
+
+
+run_parts(stops, letters, causes, output, passing, broken, breaks, outage, trickles, filters,
+          isolated, corrupt)

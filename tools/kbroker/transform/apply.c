@@ -164,6 +164,9 @@ static bool run(struct kb_apply *apply, const struct kb_slice *slice, bool trial
 	good = (options->json_in ? run_json : run_lines)(apply, slice, trial, fault);
 	if (good && apply->runner.output.len)
 		good = (options->json_out ? take_json : take_lines)(apply, slice->partition, fault);
+	apply->has_output = apply->outbox->held.count > before;
+	if (good && apply->has_output && apply->outbox->probes)
+		good = kb_outbox_probe(apply->outbox, before, fault);
 	if (!good || trial)
 		kb_pile_cut(&apply->outbox->held, before);
 	return good;

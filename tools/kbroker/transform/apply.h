@@ -11,12 +11,14 @@
  * @runner: runs the command
  * @outbox: gets its output
  * @append_time: the timestamps of the input are the broker's
+ * @has_output: the last run has written at least one record
  * @told_newline: the user knows that the command has not ended its last line
  */
 struct kb_apply {
 	struct kb_runner runner;
 	struct kb_outbox *outbox;
 	bool append_time;
+	bool has_output;
 	bool told_newline;
 };
 

@@ -3,10 +3,20 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include <linux/kbroker.h>
 
 #include "groups/groups.h"
 #include "kernel/objects.h"
+#include "lib/member.h"
 #include "transform/inquiry.h"
+
+/*
+ * Without netlink, the partitions of other nodes' members can seem unread for ever. They are then
+ * awaited only for somewhat longer than a transaction lasts by default.
+ */
+#define BLIND_MS	75000
 
 static bool is_overtaken(const struct kb_group *group, const char *topic)
 {
@@ -40,4 +50,49 @@ struct kb_inquiry kb_inquire(const struct kb_transform_options *options)
 	free(type);
 	kb_nl_close(&nl);
 	return facts;
+}
+
+/* In a cluster, only the coordinator knows how far the members of other nodes are. */
+static bool is_attended(const struct kb_group *group, const char *topic, int32_t partition)
+{
+	const struct kb_group_offset key = { .topic = (char *)topic, .partition = partition }, *at;
+
+	if (!group || !group->count)
+		return false;
+	at = bsearch(&key, group->offsets, group->count, sizeof(key), kb_group_compare_offsets);
+	if (!at || at->owner < 0)
+		return at && !at->lag;
+	return group->members[at->owner].node >= 0 ||
+	       group->members[at->owner].pid != (uint32_t)getpid();
+}
+
+static bool has_lag(struct kbroker_member *member, int32_t partition)
+{
+	struct kbroker_position at = { .partition = partition };
+
+	return kbl_member_ioctl(member, KBROKER_IOC_GET_POSITION, &at) ||
+	       (at.position < at.high_watermark && at.log_start < at.high_watermark);
+}
+
+bool kb_has_backlog(const struct kb_transform_options *options, struct kbroker_member *member,
+		    int64_t waited_ms)
+{
+	struct kbroker_info info = { .size = sizeof(info) };
+	bool found = kbl_member_ioctl(member, KBROKER_IOC_GET_INFO, &info);
+	const struct kb_group *group = NULL;
+	struct kb_groups groups = { 0 };
+	struct kb_nl nl;
+	int32_t i;
+
+	if (!kb_nl_connect(&nl)) {
+		if (!kb_groups_load(&nl, options->group, true, &groups))
+			group = kb_group_find(&groups, options->group);
+		kb_nl_close(&nl);
+	} else if (waited_ms > BLIND_MS) {
+		return false;
+	}
+	for (i = 0; !found && i < (int32_t)info.partitions; i++)
+		found = !is_attended(group, options->input, i) && has_lag(member, i);
+	kb_groups_free(&groups);
+	return found;
 }

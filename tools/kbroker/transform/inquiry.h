@@ -3,6 +3,8 @@
 #ifndef KBROKER_TOOL_TRANSFORM_INQUIRY_H
 #define KBROKER_TOOL_TRANSFORM_INQUIRY_H
 
+#include <kbroker/member.h>
+
 #include "transform/options.h"
 
 /**
@@ -21,5 +23,12 @@ struct kb_inquiry {
 
 /* Call this before the group is joined, and only while its broker runs. */
 struct kb_inquiry kb_inquire(const struct kb_transform_options *options);
+/*
+ * Whether the input has unread records in a partition that no other process is known to have. A
+ * partition has no owner while it moves, or while its offset is part of a transaction (X5).
+ * @waited_ms is how long the member has been idle.
+ */
+bool kb_has_backlog(const struct kb_transform_options *options, struct kbroker_member *member,
+		    int64_t waited_ms);
 
 #endif /* KBROKER_TOOL_TRANSFORM_INQUIRY_H */

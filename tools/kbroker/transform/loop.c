@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <kbroker/error.h>
@@ -113,18 +114,25 @@ static bool is_unreadable(int err)
 
 static void read_failed(struct transform *t, int err)
 {
-	if (is_unreadable(err))
-		finish(t, kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
-				  "cannot read the next record of topic %s: %s", t->options->input,
-				  kbroker_strerror(err)));
-	else
+	if (!is_unreadable(err)) {
 		retry(t, "cannot read a batch", cause_of(err));
+		return;
+	}
+	kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
+		"cannot read the next record of topic %s: %s", t->options->input,
+		kbroker_strerror(err));
+	finish(t, EX_DATAERR);
 }
 
-static bool is_refusal(int err)
+/* Whether new rules, or probes of the output, will show which record the broker refuses */
+static bool can_trace(struct transform *t, struct kb_outbox *refuser, int err)
 {
-	return err == -EMSGSIZE || err == -ENOKEY || err == -ETIME || err == -EBADMSG ||
-	       err == -EINVAL || err == -EROFS;
+	if (kb_outbox_review(refuser, -err))
+		return true;
+	if (refuser != &t->circuit->output || refuser->probes)
+		return false;
+	refuser->probes = true;
+	return true;
 }
 
 static void commit_failed(struct transform *t, int err)
@@ -132,7 +140,8 @@ static void commit_failed(struct transform *t, int err)
 	struct kb_outbox *refuser = t->circuit->refuser;
 	char *what;
 
-	if (refuser && is_refusal(err) && !kb_outbox_review(refuser, -err)) {
+	if (refuser &&
+	    (err == -EROFS || (kb_outbox_is_refusal(err) && !can_trace(t, refuser, err)))) {
 		finish(t, kb_fail_errno(-err, "cannot produce to topic %s", refuser->dev.topic));
 		return;
 	}
@@ -183,6 +192,11 @@ static void open_failed(struct transform *t)
 {
 	int err = kb_first_errno();
 
+	if (err == ENOKEY) {
+		kb_fail(err, "'--format json' keeps the keys", "%s", kb_first_error());
+		finish(t, KB_USAGE);
+		return;
+	}
 	if (t->opened || is_absence(err) || kb_interrupted()) {
 		retry(t, kb_first_error(), NULL);
 		return;
@@ -203,9 +217,10 @@ static void open_circuit(struct transform *t)
 	}
 	facts = kb_inquire(options);
 	if (facts.is_queue) {
-		finish(t, kb_fail(EBUSY, "choose another name",
-				  "group %s is a queue, and a transform needs a consumer group",
-				  options->group));
+		kb_fail(EBUSY, "choose another name",
+			"group %s is a queue, and a transform needs a consumer group",
+			options->group);
+		finish(t, KB_USAGE);
 		return;
 	}
 	kb_errors_mute(true);
@@ -256,12 +271,13 @@ static int take(struct transform *t, int64_t until)
 }
 
 /* A topic also looks empty while a leader changes, so the broker is asked whether it is. */
-static int check_idle(struct transform *t)
+static int check_idle(struct transform *t, int64_t waited_ms)
 {
 	char why[KBROKER_WHY_MAX];
 	int state = kbroker_member_state(t->circuit->member, why, sizeof(why));
 
-	if (state == KBROKER_STATE_IDLE)
+	if (state == KBROKER_STATE_IDLE &&
+	    !kb_has_backlog(t->options, t->circuit->member, waited_ms))
 		finish(t, KB_OK);
 	else if (state == KBROKER_STATE_STUCK)
 		finish(t, kb_fail(EAGAIN, NULL, "cannot read the rest of topic %s: %s",
@@ -273,12 +289,13 @@ static int check_idle(struct transform *t)
 static int take_first(struct transform *t)
 {
 	int64_t until = t->options->idle_ms ? kb_mono_ms() + t->options->idle_ms : KB_NEVER;
+	const int64_t idle_at = until;
 	int ret = 0;
 
 	for (; !ret && !t->ended && !kb_interrupted(); until = kb_mono_ms() + RECHECK_MS) {
 		ret = take(t, until);
 		if (!ret && !kb_interrupted())
-			ret = check_idle(t);
+			ret = check_idle(t, kb_mono_ms() - idle_at);
 	}
 	return ret;
 }
@@ -322,6 +339,7 @@ static void note_commit(struct transform *t)
 	free(t->trouble);
 	t->trouble = NULL;
 	t->pause_ms = 0;
+	t->circuit->output.probes = false;
 }
 
 static void process(struct transform *t)

@@ -7,6 +7,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include <kbroker/error.h>
+#include <kbroker/transaction.h>
+
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "kernel/objects.h"
@@ -66,20 +69,30 @@ static int load_rules(struct kb_outbox *outbox)
 	return KB_OK;
 }
 
-int kb_outbox_open(struct kb_outbox *outbox)
+static int open_producer(struct kb_outbox *outbox)
 {
 	struct kbroker_producer_config config = KBROKER_PRODUCER_CONFIG_INIT;
-	char *root;
+	char *root = kb_device_root();
 	int err;
 
-	if (load_rules(outbox))
-		return KB_REFUSED;
-	root = kb_device_root();
 	config.mount = root;
 	config.codec = outbox->codec;
 	config.linger_ms = LINGER_MS;
 	err = kbroker_producer_open(&outbox->producer, outbox->dev.topic, &config);
 	free(root);
+	return err;
+}
+
+int kb_outbox_open(struct kb_outbox *outbox)
+{
+	int err;
+
+	if (load_rules(outbox))
+		return KB_REFUSED;
+	if (outbox->lines && outbox->rules.needs_key)
+		return kb_fail(ENOKEY, NULL, "topic %s is compacted, but lines have no keys",
+			       outbox->dev.topic);
+	err = open_producer(outbox);
 	return err ? kb_fail_errno(-err, "cannot produce to topic %s", outbox->dev.topic) : KB_OK;
 }
 
@@ -168,12 +181,9 @@ bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *messa
 {
 	const char *text = message->value;
 
-	if (outbox->rules.needs_key && !message->key) {
-		refuse(outbox, "a record without a key, because it is compacted", NULL, fault);
-		if (outbox->lines)
-			kb_fault_hint(fault, "lines have no keys, but '--format json' keeps them");
-		return false;
-	}
+	if (outbox->rules.needs_key && !message->key)
+		return refuse(outbox, "a record without a key, because it is compacted", NULL,
+			      fault);
 	if (message->headers_count > KBR_RECORD_HEADERS_MAX)
 		return refuse(outbox, "a record with so many headers", NULL, fault);
 	if (!check_time(outbox, message->timestamp, fault) ||
@@ -220,19 +230,56 @@ static int send_lines(struct kbroker_producer *producer, struct kbroker_message 
 	return err;
 }
 
-int kb_outbox_write(struct kb_outbox *outbox)
+static int send_from(const struct kb_outbox *outbox, size_t from)
 {
 	struct kbroker_message message;
 	int err = 0;
 	size_t i;
 
-	count_partitions(outbox);
-	for (i = 0; i < outbox->held.count && !err; i++) {
+	for (i = from; i < outbox->held.count && !err; i++) {
 		message = kb_pile_get(&outbox->held, i);
 		message.partition = route(outbox, &message);
 		err = outbox->lines ? send_lines(outbox->producer, &message) :
 		      kbroker_producer_send(outbox->producer, &message, NULL);
 	}
+	return err;
+}
+
+int kb_outbox_write(struct kb_outbox *outbox)
+{
+	int err;
+
+	count_partitions(outbox);
+	err = send_from(outbox, 0);
 	kb_pile_cut(&outbox->held, 0);
 	return err ?: kbroker_producer_flush(outbox->producer, -1);
+}
+
+bool kb_outbox_is_refusal(int err)
+{
+	return err == -EMSGSIZE || err == -ENOKEY || err == -ETIME || err == -EBADMSG ||
+	       err == -EINVAL;
+}
+
+bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault)
+{
+	struct kb_outbox probe = *outbox;
+	int transaction, err;
+
+	probe.producer = NULL;
+	transaction = open_producer(&probe) ?: kbroker_producer_begin(probe.producer, 0);
+	err = MIN(transaction, 0);
+	if (!err) {
+		probe.partitions = kbroker_producer_partitions(probe.producer);
+		err = send_from(&probe, from) ?: kbroker_producer_flush(probe.producer, -1);
+		kbroker_producer_abort(probe.producer, transaction);
+		close(transaction);
+	}
+	kbroker_producer_close(probe.producer);
+	if (err == -ETIME)
+		return refuse(outbox, "a timestamp so far from the current time", NULL, fault);
+	return !err ||
+	       kb_fault_set(fault, kb_outbox_is_refusal(err) ? KB_FAULT_TOPIC : KB_FAULT_HALT,
+			    "cannot produce to topic %s: %s", outbox->dev.topic,
+			    kbroker_strerror(err));
 }

@@ -3,7 +3,9 @@
  * A topic that "kbroker transform" writes, with the records that wait for the end of the batch.
  *
  * A record that the topic refuses would abort the transaction, and the refusal would not tell which
- * input has caused it. So each record is checked against the topic's rules when it is added.
+ * input has caused it. So each record is checked against the topic's rules when it is added. If
+ * the broker still refuses a batch, the output of each run is probed: it is written in a
+ * transaction of its own, which is aborted.
  */
 #ifndef KBROKER_TOOL_TRANSFORM_OUTBOX_H
 #define KBROKER_TOOL_TRANSFORM_OUTBOX_H
@@ -37,6 +39,7 @@ struct kb_topic_rules {
  * @producer: NULL while the topic is closed
  * @rules: its rules
  * @partitions: its partitions at the last write, or 0
+ * @probes: the broker has refused records that @rules accept
  * @held: the records that wait, each with the partition of its input
  */
 struct kb_outbox {
@@ -47,10 +50,11 @@ struct kb_outbox {
 	struct kbroker_producer *producer;
 	struct kb_topic_rules rules;
 	uint32_t partitions;
+	bool probes;
 	struct kb_pile held;
 };
 
-/* Returns KB_OK or KB_REFUSED (reported). */
+/* Returns KB_OK or KB_REFUSED (reported, with ENOKEY if a compacted topic is to get lines). */
 int kb_outbox_open(struct kb_outbox *outbox);
 void kb_outbox_close(struct kb_outbox *outbox);
 /* Reads the rules again after the errno @refusal, or 0. Returns whether they have changed. */
@@ -59,6 +63,10 @@ bool kb_outbox_review(struct kb_outbox *outbox, int refusal);
 /* Adds a record, or for &kb_outbox.lines a text. Otherwise it sets @fault, and returns false. */
 bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *message,
 		   struct kb_fault *fault);
+/* Whether the negative errno @err of a write is due to the records themselves */
+bool kb_outbox_is_refusal(int err);
+/* Probes the records from index @from on. If that fails, it sets @fault, and returns false. */
+bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault);
 /* Writes the records in the producer's transaction. Returns 0 or a negative errno. */
 int kb_outbox_write(struct kb_outbox *outbox);
 

@@ -11,23 +11,30 @@
 
 /* After this many bad records in a row, the success of an earlier one proves nothing any more. */
 #define BLAMED_MAX	100
-/* How many later records are tried, and how many earlier offsets; half of those can be markers. */
+/* How many records of the batch are tried, and how many other offsets, which include markers */
 #define LATER_MAX	16
-#define EARLIER_MAX	32
+#define OFFSETS_MAX	32
+/* If output is needed: how many other offsets are tried, and in how many runs at each place */
+#define FILTERED_MAX	10000
+#define HALVES_MAX	64
 #define TIMEOUTS_MAX	3
 
 /**
  * struct search - one search
  * @proof: gets the record that is found
  * @apply: the command
+ * @needs_output: a success without output does not count
  * @fault: the result of the last trial
- * @tried: the number of trials
- * @timeouts: how many of them have timed out
+ * @seen: the records that were tried or left out
+ * @tried: the number of trials at the current place
+ * @timeouts: how many trials have timed out
  */
 struct search {
 	struct kb_proof *proof;
 	struct kb_apply *apply;
+	bool needs_output;
 	struct kb_fault fault;
+	size_t seen;
 	unsigned int tried;
 	unsigned int timeouts;
 };
@@ -41,102 +48,135 @@ void kb_proof_note(struct kb_proof *proof, const struct kb_slice *slice)
 	proof->blamed = 0;
 }
 
+bool kb_proof_needs_output(const struct kb_apply *apply, const struct kb_fault *fault)
+{
+	return apply->runner.options->dead_letters &&
+	       (fault->kind == KB_FAULT_OUTPUT || fault->kind == KB_FAULT_TOPIC);
+}
+
 static bool is_over(const struct search *search)
 {
 	return kb_fault_ends_batch(&search->fault) || search->timeouts == TIMEOUTS_MAX;
 }
 
-static bool succeeds(struct search *search, const struct kb_pile *pile, size_t index)
+static bool try_slice(struct search *search, struct kb_slice *slice)
 {
-	struct kb_slice slice = { pile, index, index + 1, kb_pile_get(pile, index).partition };
-
-	if (is_over(search))
-		return false;
+	slice->partition = kb_pile_get(slice->pile, slice->from).partition;
 	search->tried++;
-	if (!kb_apply_try(search->apply, &slice, &search->fault)) {
+	if (!kb_apply_try(search->apply, slice, &search->fault)) {
 		search->timeouts += search->fault.kind == KB_FAULT_TIMEOUT;
 		return false;
 	}
-	if (pile != &search->proof->sample)
-		kb_proof_note(search->proof, &slice);
+	if (slice->pile != &search->proof->sample)
+		kb_proof_note(search->proof, slice);
 	return true;
 }
 
-/* The trials are spread evenly over the rest of the batch, and begin with its last record. */
+/* A filter has output for few records, so they are tried together, and halved if they fail. */
+static bool try_halves(struct search *search, const struct kb_pile *pile, size_t from, size_t to)
+{
+	size_t middle = from + (to - from) / 2;
+	struct kb_slice slice = { pile, from, to };
+
+	if (from == to || is_over(search) || search->tried >= HALVES_MAX)
+		return false;
+	kb_apply_clip(search->apply, &slice);
+	if (slice.to == to && try_slice(search, &slice))
+		return search->apply->has_output;
+	return middle > from &&
+	       (try_halves(search, pile, middle, to) || try_halves(search, pile, from, middle));
+}
+
+/* Tries the records from @from on, beginning with the last one. */
+static bool try_pile(struct search *search, const struct kb_pile *pile, size_t from, size_t stride)
+{
+	struct kb_slice slice = { pile };
+	size_t i;
+
+	if (search->needs_output)
+		return try_halves(search, pile, from, pile->count);
+	for (i = pile->count; i-- > from && !is_over(search);) {
+		slice.from = i;
+		slice.to = i + 1;
+		if (!(search->seen++ % stride) && try_slice(search, &slice))
+			return true;
+	}
+	return false;
+}
+
+/* The trials are spread evenly over the rest of the batch. */
 static bool try_later(struct search *search, const struct kb_intake *intake,
 		      const struct kb_lane *first)
 {
 	const struct kb_lane *end = intake->lanes + intake->count, *lane;
-	size_t left = 0, stride, seen = 0, i;
+	size_t left = 0;
 
+	search->tried = 0;
+	search->seen = 0;
 	for (lane = first; lane < end; lane++)
 		left += lane->records.count - lane->done;
-	stride = howmany(left, LATER_MAX);
 	for (lane = end; lane-- > first;)
-		for (i = lane->records.count; i-- > lane->done + (lane == first);)
-			if (!(seen++ % stride) && succeeds(search, &lane->records, i))
-				return true;
+		if (try_pile(search, &lane->records, lane == first ? lane->done + 1 : lane->done,
+			     howmany(left, LATER_MAX)))
+			return true;
 	return false;
 }
 
-/* Returns 0 or a negative errno. */
-static int read_earlier(const char *topic, const struct kbroker_message *bad, struct kb_pile *pile)
+/* Reads the last records before @bad, or the @newest after it. Returns 0 or a negative errno. */
+static int read_others(const struct search *search, const struct kbroker_message *bad, bool newest,
+		       struct kb_pile *pile)
 {
+	const struct kb_transform_options *options = search->apply->runner.options;
 	struct kbroker_consumer_config config = KBROKER_CONSUMER_CONFIG_INIT;
+	int64_t end = bad->offset, start = newest ? end + 1 : 0;
 	struct kbroker_consumer *consumer = NULL;
 	struct kbroker_message message;
 	char *root = kb_device_root();
 	int ret;
 
 	config.mount = root;
-	ret = kbroker_consumer_open(&consumer, topic, &config) ?:
-	      kbroker_consumer_assign(consumer, bad->partition, MAX(bad->offset - EARLIER_MAX, 0));
+	ret = kbroker_consumer_open(&consumer, options->input, &config);
+	if (!ret && newest)
+		ret = kb_read_end(consumer, bad->partition, &end);
+	start = MAX(start, end - (search->needs_output ? FILTERED_MAX : OFFSETS_MAX));
+	ret = ret ?: kbroker_consumer_assign(consumer, bad->partition, MIN(start, end));
 	if (!ret)
-		while ((ret = kb_read_below(consumer, bad->partition, bad->offset, &message)) > 0)
+		while (kb_pile_size(pile) < search->apply->runner.output_max &&
+		       (ret = kb_read_below(consumer, bad->partition, end, &message)) > 0)
 			kb_pile_add(pile, &message);
 	kbroker_consumer_close(consumer);
 	free(root);
-	return ret;
+	return MIN(ret, 0);
 }
 
-static bool try_earlier(struct search *search, const struct kb_lane *lane)
+static bool try_others(struct search *search, const struct kb_lane *lane, bool newest)
 {
 	const struct kbroker_message bad = kb_pile_get(&lane->records, lane->done);
-	struct kb_pile earlier = { 0 };
-	bool found = false;
-	size_t i;
+	struct kb_pile others = { 0 };
+	bool found;
 	int err;
 
 	if (is_over(search))
 		return false;
-	err = read_earlier(search->apply->runner.options->input, &bad, &earlier);
+	err = read_others(search, &bad, newest, &others);
 	if (err && err != -EBADMSG && err != -EFBIG && err != -EOPNOTSUPP)
-		kb_fault_set(&search->fault, KB_FAULT_HALT, "cannot read earlier records: %s",
+		kb_fault_set(&search->fault, KB_FAULT_HALT, "cannot read other records: %s",
 			     kb_errno_cause(-err));
-	for (i = earlier.count; i-- && !found;)
-		found = succeeds(search, &earlier, i);
-	kb_pile_free(&earlier);
+	search->tried = 0;
+	found = try_pile(search, &others, 0, 1);
+	kb_pile_free(&others);
 	return found;
-}
-
-/* If the partition has no other record, the command has to succeed without any. */
-static bool try_nothing(struct search *search, const struct kb_lane *lane)
-{
-	const struct kb_slice nothing = { &lane->records, .partition = lane->partition };
-
-	return !is_over(search) && !search->tried && !search->proof->blamed &&
-	       kb_apply_try(search->apply, &nothing, &search->fault);
 }
 
 bool kb_proof_blames(struct kb_proof *proof, struct kb_apply *apply, const struct kb_intake *intake,
 		     const struct kb_lane *lane, struct kb_fault *fault)
 {
-	struct search search = { proof, apply };
+	struct search search = { proof, apply, kb_proof_needs_output(apply, fault) };
 	bool recent = proof->blamed < BLAMED_MAX;
 
-	if ((recent && proof->sample.count && succeeds(&search, &proof->sample, 0)) ||
-	    try_later(&search, intake, lane) ||
-	    (recent && (try_earlier(&search, lane) || try_nothing(&search, lane)))) {
+	if ((recent && try_pile(&search, &proof->sample, 0, 1)) ||
+	    try_later(&search, intake, lane) || (recent && try_others(&search, lane, false)) ||
+	    try_others(&search, lane, true)) {
 		proof->blamed++;
 		return true;
 	}

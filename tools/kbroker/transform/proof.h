@@ -22,6 +22,8 @@ struct kb_proof {
 
 /* Notes that the command has succeeded for @slice. */
 void kb_proof_note(struct kb_proof *proof, const struct kb_slice *slice);
+/* Whether the other record must have output, or all that a filter keeps could be dead letters */
+bool kb_proof_needs_output(const struct kb_apply *apply, const struct kb_fault *fault);
 
 /**
  * kb_proof_blames() - find out whether the next record of @lane is the cause of its failure

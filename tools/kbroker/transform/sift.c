@@ -79,7 +79,7 @@ static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slic
 {
 	size_t count = slice->to - slice->from;
 
-	sift->failed = true;
+	sift->strained = true;
 	if (slice->from >= walk->suspects) {
 		walk->first = sift->fault;
 		walk->suspects = slice->to;
@@ -96,7 +96,7 @@ static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slic
 
 /* The next record of the lane fails by itself. */
 static enum kb_sift_end convict(struct kb_sift *sift, const struct kb_intake *intake,
-				struct walk *walk)
+				struct walk *walk, const struct kb_slice *slice)
 {
 	struct kb_lane *lane = walk->lane;
 
@@ -105,6 +105,13 @@ static enum kb_sift_end convict(struct kb_sift *sift, const struct kb_intake *in
 		return KB_SIFT_STALE;
 	if (!kb_proof_blames(&sift->proof, &sift->apply, intake, lane, &sift->fault))
 		return kb_fault_ends_batch(&sift->fault) ? KB_SIFT_HALT : KB_SIFT_BROKEN;
+	/* An outage can have ended between the last attempt and the proof. */
+	if (kb_apply_run(&sift->apply, slice, &sift->fault)) {
+		advance(sift, walk, slice);
+		return KB_SIFT_DONE;
+	}
+	if (kb_fault_ends_batch(&sift->fault))
+		return KB_SIFT_HALT;
 	if (!sift->dead)
 		return KB_SIFT_BAD;
 	if (!kb_dead_add(sift->dead, sift->apply.runner.options, &sift->culprit, &sift->fault,
@@ -136,7 +143,7 @@ static enum kb_sift_end step(struct kb_sift *sift, const struct kb_intake *intak
 	/* Otherwise a record would be dropped or blamed, depending on the others in its batch. */
 	if (sift->fault.number == 1 && is_grep(sift->apply.runner.options->argv[0]))
 		return KB_SIFT_NO_MATCH;
-	return narrow(sift, walk, &slice) ? KB_SIFT_DONE : convict(sift, intake, walk);
+	return narrow(sift, walk, &slice) ? KB_SIFT_DONE : convict(sift, intake, walk, &slice);
 }
 
 /* Whether the rest of the batch is left for the next one. Time alone does not end a search. */
@@ -145,6 +152,7 @@ static bool has_enough(struct kb_sift *sift, const struct walk *walk, int64_t un
 	if (kb_pile_size(&sift->apply.outbox->held) < sift->apply.runner.output_max)
 		return walk->lane->done >= walk->suspects && kb_mono_ms() >= until;
 	sift->limit = MIN(sift->limit, walk->step);
+	sift->strained = true;
 	return true;
 }
 
@@ -164,7 +172,7 @@ enum kb_sift_end kb_sift_run(struct kb_sift *sift, struct kb_intake *intake)
 	size_t i;
 
 	sift->longest_ms = 0;
-	sift->failed = false;
+	sift->strained = false;
 	for (i = 0; i < intake->count; i++) {
 		struct kb_lane *lane = &intake->lanes[i];
 		struct walk walk = { lane, lane->records.count };
@@ -178,17 +186,17 @@ enum kb_sift_end kb_sift_run(struct kb_sift *sift, struct kb_intake *intake)
 		}
 	}
 out:
-	if (!sift->failed && intake->records >= sift->limit)
+	if (!sift->strained && intake->records >= sift->limit)
 		grow(sift);
 	return KB_SIFT_DONE;
 }
 
 /* ---- reports ---- */
 
-static int report_bad(const struct kb_sift *sift, const char *name, const struct kb_fault *refusal)
+/* Returns @remedy, followed by the commands that show and skip the culprit. Free it. */
+static char *advise(const struct kb_sift *sift, const char *remedy, bool letters_help)
 {
 	const struct kb_transform_options *options = sift->apply.runner.options;
-	const char *remedy = refusal ? refusal->hint : sift->fault.hint;
 	const struct kbroker_message *bad = &sift->culprit;
 	const char *gap = kb.json ? "; " : "\n  ";
 	char *show, *skip, *hint;
@@ -199,33 +207,52 @@ static int report_bad(const struct kb_sift *sift, const char *name, const struct
 			   options->group, options->input, bad->partition, bad->offset + 1);
 	hint = kb_asprintf("%s%s%s shows the record%sto skip it, %srun %s", remedy,
 			   *remedy ? gap : "", show, gap,
-			   refusal ? "" : "add '--dead-letters TOPIC', or ", skip);
+			   letters_help ? "add '--dead-letters TOPIC', or " : "", skip);
+	free(skip);
+	free(show);
+	return hint;
+}
+
+static int report_bad(const struct kb_sift *sift, const char *name, const struct kb_fault *refusal)
+{
+	char *hint = advise(sift, refusal ? refusal->hint : sift->fault.hint, !refusal);
+
 	kb_fail(0, hint, "stopped at record %s: %s%s%s", name, sift->fault.why,
 		refusal ? "; it cannot be a dead letter, since " : "", refusal ? refusal->why : "");
 	free(hint);
-	free(skip);
-	free(show);
 	return EX_DATAERR;
+}
+
+static int report_broken(const struct kb_sift *sift, const char *name)
+{
+	const struct kb_fault *fault = &sift->fault;
+	char *hint = advise(sift, *fault->hint ? fault->hint :
+			    "correct the command, or start again when a good record has arrived",
+			    false);
+
+	kb_fail(0, hint, "stopped at record %s, because %s: %s", name,
+		kb_proof_needs_output(&sift->apply, fault) ? "no record has valid output" :
+		"every record fails", fault->why);
+	free(hint);
+	return KB_REFUSED;
 }
 
 int kb_sift_report(const struct kb_sift *sift, enum kb_sift_end end)
 {
 	const struct kb_transform_options *options = sift->apply.runner.options;
-	const struct kb_fault *fault = &sift->fault;
 	char *name;
 	int status;
 
-	if (end == KB_SIFT_NO_MATCH)
-		return kb_fail(0, "add '--success 1' to accept that status",
-			       "stopped: %s ended with status 1, as it does if no line matches",
-			       options->argv[0]);
+	if (end == KB_SIFT_NO_MATCH) {
+		kb_fail(0, "add '--success 1' to accept that status",
+			"stopped: %s ended with status 1, as it does if no line matches",
+			options->argv[0]);
+		return KB_USAGE;
+	}
 	name = kb_asprintf("%s/%" PRId32 "/%" PRId64, options->input, sift->culprit.partition,
 			   sift->culprit.offset);
 	if (end == KB_SIFT_BROKEN)
-		status = kb_fail(0, *fault->hint ? fault->hint :
-				 "correct the command, and start the transform again",
-				 "stopped at record %s, because every record fails: %s", name,
-				 fault->why);
+		status = report_broken(sift, name);
 	else
 		status = report_bad(sift, name, end == KB_SIFT_NO_LETTER ? &sift->refusal : NULL);
 	free(name);

@@ -37,7 +37,7 @@ enum kb_sift_end {
  * @dead: the dead letters, or NULL
  * @limit: the most records that the next batch should have
  * @longest_ms: the longest successful run of this batch
- * @failed: a run of this batch has failed
+ * @strained: a run of this batch has failed, or the batch has too much output
  * @warn_at: before this time, failures that do not repeat get no further warning
  * @culprit: the record at which the batch has ended
  * @fault: the cause of that
@@ -49,7 +49,7 @@ struct kb_sift {
 	struct kb_dead *dead;
 	size_t limit;
 	int64_t longest_ms;
-	bool failed;
+	bool strained;
 	int64_t warn_at;
 	struct kbroker_message culprit;
 	struct kb_fault fault;
