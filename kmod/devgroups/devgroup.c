@@ -63,17 +63,27 @@ void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_m
 	member->generation++;
 }
 
-s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
+static struct kbr_group_offset kbr_devgroup_part_offset(const struct kbr_devgroup_part *sp)
 {
 	const struct kbr_str topic = { .at = sp->dg->topic->name, .len = strlen(sp->dg->topic->name) };
 	struct kbr_group_offset found;
 
-	return kbr_group_offset_locked(sp->dg->group, &topic, sp->part->index, &found) ? found.offset : -1;
+	if (!kbr_group_offset_locked(sp->dg->group, &topic, sp->part->index, &found))
+		found = (struct kbr_group_offset) { .offset = -1 };
+	return found;
+}
+
+s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
+{
+	return kbr_devgroup_part_offset(sp).offset;
 }
 
 void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp)
 {
-	sp->stored = kbr_devgroup_part_committed(sp);
+	const struct kbr_group_offset found = kbr_devgroup_part_offset(sp);
+
+	sp->lasting = found.expire_ms == KBR_DEVGROUP_NEVER_MS;
+	sp->stored = found.offset;
 	WRITE_ONCE(sp->counted, sp->stored);
 }
 

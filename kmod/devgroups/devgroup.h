@@ -79,6 +79,7 @@ struct kbr_devgroup_local;
  * @committing: a transaction of its owner is committing records of it (devgroup_txn.h)
  * @pending: the highest position that waits for the end of its transaction, or 0
  *	(devgroup_pending.h; changed under commit_lock too)
+ * @lasting: a transaction has stored a position, so its offsets never expire (commit_lock)
  */
 struct kbr_devgroup_part {
 	struct kbr_devgroup *dg;
@@ -105,7 +106,11 @@ struct kbr_devgroup_part {
 	s32 reader;
 	bool committing;
 	s64 pending;
+	bool lasting;
 };
+
+/* The end of the year 9999. Without its offsets, a group would repeat committed output. */
+#define KBR_DEVGROUP_NEVER_MS	253402300799000LL
 
 #define KBR_DEVGROUP_PART_DIRTY	0	/* the part is in kbr_devgroup.dirty */
 

@@ -109,6 +109,7 @@ static bool kbr_pending_admit_locked(struct kbr_devgroup *dg, s32 node, struct k
 	if (!newest)
 		return false;
 	WRITE_ONCE(sp->counted, from);
+	sp->lasting = true;
 	kbr_devgroup_offset_init(offset, sp, to);
 	return true;
 }

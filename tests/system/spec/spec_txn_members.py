@@ -432,6 +432,24 @@ def restarting(name):
     say(comes_true(lambda: output(name) == values(0, 1, 2, 3)), "S7 each record has one result")
 
 
+def lasting(name):
+    prepare(name, 4)
+    kbroker("broker", "alter", "--config", "offsets.retention.minutes=1",
+            "--config", "offsets.retention.check.interval.ms=1000")
+    with Job(name) as job:
+        job.begin().copy(2)
+        job.commit()
+    kbroker("broker", "restart")
+    for group in name, "plain":
+        with Job(name, group=group) as job:
+            job.take(1)
+            commit(job.fd)
+    if str(ADDRESS[1]) not in kbroker("listener", "list"):
+        listen()
+    wait_for(lambda: offsets(name, group="plain") == [-1], 200, 5)
+    equal("X2 the offsets of a transaction do not expire, nor do later ones", offsets(name), [3])
+
+
 def opens(name):
     prepare(name)
     with Job(name) as job, open(f"{DEV}/{name}.in/all", "rb") as reader, \
@@ -447,4 +465,4 @@ def opens(name):
 
 
 run_parts(joining, several, storing, paging, aborting, splitting, keeping, losing, pending,
-          killing, ending, outwaiting, leaving, rewinding, restarting, opens)
+          killing, ending, outwaiting, leaving, rewinding, restarting, opens, lasting)
