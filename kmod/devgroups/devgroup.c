@@ -378,7 +378,9 @@ void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 		spin_lock(&owner->lock);
 		if (!kbr_devgroup_is_spare(sp)) {
 			owner->wanted = true;
-			kbr_devgroup_recall_locked(owner);
+			/* A transaction keeps the partition; a recall would only slow it. */
+			if (owner->txn_step == KBR_DEVGROUP_TXN_NONE)
+				kbr_devgroup_recall_locked(owner);
 			spin_unlock(&owner->lock);
 			return;
 		}

@@ -4,6 +4,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "codec/kafka_error.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_offsets.h"

@@ -25,7 +25,8 @@ void kbr_devgroup_lend(struct kbr_devgroup_member *member, struct kbroker_progre
 	WRITE_ONCE(page->consumed, offset);
 	WRITE_ONCE(page->partition, sp->part->index);
 	/* Ask the member to read again at once if a partition must move or the group ended during this read. */
-	WRITE_ONCE(page->recalled, member->wanted || ended);
+	WRITE_ONCE(page->recalled,
+		   (member->wanted && member->txn_step == KBR_DEVGROUP_TXN_NONE) || ended);
 	mod_delayed_work(system_percpu_wq, &member->poll_work, msecs_to_jiffies(ms));
 	spin_unlock(&member->lock);
 }

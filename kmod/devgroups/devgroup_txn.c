@@ -3,6 +3,7 @@
 #include <linux/minmax.h>
 #include <linux/slab.h>
 
+#include "broker/partition.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_progress.h"
 #include "devgroups/devgroup_txn.h"

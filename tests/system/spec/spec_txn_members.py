@@ -432,6 +432,19 @@ def restarting(name):
     say(comes_true(lambda: output(name) == values(0, 1, 2, 3)), "S7 each record has one result")
 
 
+def wanting(name):
+    prepare(name, 4, 2)
+    with Paged(name) as job:
+        job.begin()
+        for _ in range(2):
+            job.consume(job.read() + 1)
+        job.read()
+        with Job(name) as other:
+            job.read()
+            equal("X4 a partition that is to move causes no recall, and stays",
+                  (job.recalled(), other.has()), (False, []))
+
+
 def lasting(name):
     prepare(name, 4)
     kbroker("broker", "alter", "--config", "offsets.retention.minutes=1",
@@ -465,4 +478,5 @@ def opens(name):
 
 
 run_parts(joining, several, storing, paging, aborting, splitting, keeping, losing, pending,
-          killing, ending, outwaiting, leaving, rewinding, restarting, opens, lasting)
+          killing, ending, outwaiting, leaving, rewinding, restarting, opens, wanting,
+          lasting)
