@@ -13,8 +13,8 @@
 #include "transform/inquiry.h"
 
 /*
- * Without netlink, the partitions of other nodes' members can seem unread for ever. They are then
- * awaited only for somewhat longer than a transaction lasts by default.
+ * If the group cannot be loaded, the partitions of other nodes' members can seem unread for ever.
+ * They are then awaited only for somewhat longer than a transaction lasts by default.
  */
 #define BLIND_MS	75000
 
@@ -82,17 +82,17 @@ bool kb_has_backlog(const struct kb_transform_options *options, struct kbroker_m
 	const struct kb_group *group = NULL;
 	struct kb_groups groups = { 0 };
 	struct kb_nl nl;
+	bool known;
 	int32_t i;
 
 	if (!kb_nl_connect(&nl)) {
 		if (!kb_groups_load(&nl, options->group, true, &groups))
 			group = kb_group_find(&groups, options->group);
 		kb_nl_close(&nl);
-	} else if (waited_ms > BLIND_MS) {
-		return false;
 	}
 	for (i = 0; !found && i < (int32_t)info.partitions; i++)
 		found = !is_attended(group, options->input, i) && has_lag(member, i);
+	known = group;
 	kb_groups_free(&groups);
-	return found;
+	return found && (known || waited_ms <= BLIND_MS);
 }
