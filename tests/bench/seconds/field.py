@@ -13,6 +13,7 @@ from queues import QUEUE_ROWS
 from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
 from servers import CERTIFICATE, JARS, Kafka, Server
 from topics import topic
+from transforms import TRANSFORM_ROWS
 from usage import settle
 
 KEY_BYTES = 16
@@ -128,6 +129,7 @@ ROWS = [
     Row("java", "Java's producer, 100 partitions", java_producers),
     Row("tls", "TLS, 100 partitions", Keyed(tls=True).with_kafka),
     *LOCAL_ROWS,
+    *TRANSFORM_ROWS,
     ALONE,
     Row("replicas-full", "three replicas, 100 partitions", Keyed(replicas=3).with_one_replica, 3),
     REPLICATED,
