@@ -12,18 +12,21 @@ from serve_lib import BUILD, run
 from tap import diag, equal, say, skip_all
 from waits import comes_true
 
-# The machine may be busy.
-RECOVERY = 180
+# The machine may be busy. The test shows the state of the nodes if a wait is slow.
+SLOW, RECOVERY = 20, 180
 # With fewer records for each fault, they would stop flowing before it.
 RECORDS_MIN = 5000
 
 
 def reaches(pipeline, what, condition):
     """Raises an exception unless the condition comes true without a problem."""
-    came = comes_true(lambda: pipeline.problems() or condition(), RECOVERY, 0.1)
+    def is_decided():
+        return pipeline.problems() or condition()
+
+    if not (came := comes_true(is_decided, SLOW, 0.1)):
+        tell(f"still waiting until {what}\n{pipeline.describe()}")
+        came = comes_true(is_decided, RECOVERY - SLOW, 0.1)
     if problems := pipeline.problems() or ([] if came else [f"not within {RECOVERY} s"]):
-        for group in GROUPS:
-            diag("".join(pipeline.cluster.nodes[0].exec("kbroker", "group", "describe", group)[1:]))
         raise RuntimeError(f"{what}: " + "\n".join(problems))
 
 

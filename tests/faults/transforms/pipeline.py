@@ -34,6 +34,14 @@ fi
 while [ -e /run/wait-$KBROKER_GROUP ]; do sleep 0.1; done
 exec sed "s/$/-$KBROKER_GROUP/"
 """
+STATE = """
+kbroker group describe --all-groups
+kbroker transaction list
+top -b -n 1 | head -n 15
+for pid in $(pidof kbroker); do
+    echo "process $pid is in the system call $(cat /proc/$pid/syscall)"
+done
+"""
 
 
 def inside(node, script):
@@ -178,6 +186,11 @@ class Pipeline:
                   if copy.launcher and copy.launcher.process.poll() is not None),
                 *(f"a wrong record in partition {each}" for each in clients.wrong[:10]),
                 *([f"the Java clients have ended: {clients.death}"] if clients.death else [])]
+
+    def describe(self):
+        return f"the consumer has seen {self.clients.seen}\n" + "".join(
+            f"{node.name}:\n" + "".join(node.exec("sh", "-c", STATE)[1:])
+            for node in self.cluster.nodes)
 
     def keep_logs(self):
         for copy in self.copies:
