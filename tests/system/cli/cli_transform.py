@@ -3,13 +3,14 @@
 """The formats, partitions and options of "kbroker transform"."""
 import contextlib
 import json
+import shutil
 import subprocess
 from types import SimpleNamespace
 
 from device_lib import DIR, kbroker, topic
 from listener_client import HOST, listen
 from queue_lib import numbered, put, run_parts
-from tap import equal, say
+from tap import equal, say, skip
 from transform_lib import described, drain, outputs, produce, start, stored, values
 from txn_client import Producer
 from waits import wait_for
@@ -62,6 +63,21 @@ def batches(name):
     put(name, *numbered(7))
     ends("the command runs once for each batch", drain(name, "--batch-records 3", "wc -l"), 0)
     equal("whose size has a limit", values("batches.out"), [b"3", b"3", b"1"])
+
+
+def slow_reads(name):
+    if not shutil.which("strace"):
+        skip("a batch ends in time", "strace is not installed")
+        return
+    outputs(name)
+    for _ in range(400):
+        put(name, b"." * 40000)
+    subprocess.run(("strace", "-o", "/dev/null", "-e", "trace=read", "-e",
+                    "inject=read:delay_exit=10ms", "kbroker", "-q", "transform", name,
+                    f"{name}.out", "-G", name, "--idle", "1ms", "--", "wc", "-l"), check=True)
+    sizes = list(map(int, values(f"{name}.out")))
+    say(sum(sizes) == 400 and max(sizes) < 200,
+        "a batch ends in time although reading does not catch up with the input", sizes)
 
 
 def floods(name):
@@ -179,5 +195,5 @@ def refusals(name):
           [["refusals.out"], ["refusals.dead"], [":command"]])
 
 
-run_parts(lines, large, batches, floods, withheld, records, partitions, grows, keys, grep,
-          refusals)
+run_parts(lines, large, batches, slow_reads, floods, withheld, records, partitions, grows, keys,
+          grep, refusals)

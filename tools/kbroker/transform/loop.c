@@ -31,6 +31,10 @@
 #define PAUSE_MS_MAX	3200
 /* After --idle, the transform asks this often whether records are still due. */
 #define RECHECK_MS	100
+/* After --linger, a batch takes records that are ready for this long. Then partitions can move. */
+#define READING_MS	250
+/* The clock is read once for this many records. */
+#define CLOCK_RECORDS	128
 /* An empty batch keeps its memory up to this multiple of --batch-bytes. */
 #define KEPT_BATCHES	4
 
@@ -306,8 +310,11 @@ static int take_rest(struct transform *t, int64_t until)
 	const size_t bytes_max = (size_t)t->options->batch_bytes;
 	int ret = 1;
 
-	while (ret > 0 && t->intake.records < t->sift.limit && t->intake.bytes < bytes_max)
+	while (ret > 0 && t->intake.records < t->sift.limit && t->intake.bytes < bytes_max) {
+		if (!(t->intake.records % CLOCK_RECORDS) && kb_mono_ms() >= until + READING_MS)
+			break;
 		ret = take(t, until);
+	}
 	return ret > 0 || is_unreadable(ret) ? 0 : ret;
 }
 
