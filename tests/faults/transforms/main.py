@@ -14,6 +14,8 @@ from waits import comes_true
 
 # The machine may be busy. The test shows the state of the nodes if a wait is slow.
 SLOW, RECOVERY = 20, 180
+# No recovery may wait for a transaction's timeout of 60 s.
+STALL = 40
 # With fewer records for each fault, they would stop flowing before it.
 RECORDS_MIN = 5000
 
@@ -50,7 +52,10 @@ def suffer(pipeline, kind, allowed, chance):
     time.sleep(chance.random())
     flowed = clients.sent < allowed
     FAULTS[kind](pipeline, chance)
-    tell(f"{kind}: caught up after {recover(pipeline):.1f} s, at {sum(clients.seen)} records")
+    seconds = recover(pipeline)
+    tell(f"{kind}: caught up after {seconds:.1f} s, at {sum(clients.seen)} records")
+    if seconds > STALL:
+        say(False, f"{kind}: the consumer catches up within {STALL} s")
     return flowed
 
 
