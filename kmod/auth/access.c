@@ -318,7 +318,7 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *name,
 			enum kbr_acl_operation operation)
 {
-	/* Whoever names an id fences its producer. Devices cannot, so a Unix user needs an ACL. */
+	/* A request can fence the id's producer. Devices cannot, so a Unix user needs an ACL. */
 	if (client->process && kbr_access_uses_acls(client->broker) &&
 	    !kbr_client_is_owner(client) &&
 	    !kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0)))

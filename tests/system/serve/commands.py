@@ -157,6 +157,11 @@ def jobs():
         ends("a transform runs the host's program",
              call("transform", "jobs", "loud", "-G", "g", "--idle", "1ms", "tr", "a-z", "A-Z"), 0, "")
         ends("and commits its output", call("consume", "loud", "-o", "0", "-e"), 0, "HELLO")
+        call("topic", "create", "many", "--partitions", "1")
+        call("exec", "bash", "-c", "seq 100 >/dev/kbroker/many/0")
+        ends("an output of 100 MB fits into the default memory",
+             call("transform", "many", "loud", "-G", "m", "-z", "lz4", "--idle", "1ms", "sh", "-c",
+                  "n=$(wc -l); yes $(printf %099999d 0) | head -n $((10 * n))"), 0, "")
         ends("--host-files shares no data", call("produce", "jobs", "/etc/passwd"), 1, UNSHARED)
         ends("a directory whose files would be lost is named",
              call("transaction", "run", "sh", "-c", "exit 7"), 7, "directory is not shared")

@@ -2,12 +2,18 @@
 /* The command line of "kbroker transform", which pipes a topic through a command into another. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "groups/hold.h"
 #include "kernel/hold.h"
 #include "transform/loop.h"
 #include "work/children.h"
 #include "work/loop.h"
+
+#define BATCH_BYTES		(16 << 20)
+#define OUTPUT_BYTES_MIN	(64 << 20)
+#define OUTPUT_PER_INPUT	8
 
 static const struct kb_opt transform_opts[] = {
 	{ "group", 'G', "CONSUMER-GROUP", "the group that stores the position (required)" },
@@ -22,7 +28,7 @@ static const struct kb_opt transform_opts[] = {
 	  "choose partitions by key (default: keep the input's partition)" },
 	{ "compression", 'z', "none|gzip|snappy|lz4|zstd", "compress the output (default: none)" },
 	{ "batch-records", 0, "N", "the most records in a batch (default: 1000000)" },
-	{ "batch-bytes", 0, "BYTES", "the size at which a batch is full (default: 16M)" },
+	{ "batch-bytes", 0, "BYTES", "the size at which a batch is full (default: up to 16M)" },
 	{ "linger", 0, "TIME", "how long a batch waits for more records (default: 5ms)" },
 	{ "idle", 0, "TIME", "exit after being idle for this long" },
 	{ 0 }
@@ -71,10 +77,24 @@ static int read_formats(struct kb_transform_options *options)
 	return KB_OK;
 }
 
+/* A batch can hold three times the output of one run, and kbroker-serve has 256 MiB by default. */
+static int read_sizes(struct kb_transform_options *options)
+{
+	int64_t memory = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE), most;
+	int ret;
+
+	options->batch_bytes = MIN(BATCH_BYTES, memory / 32);
+	ret = kb_opt_size("batch-bytes", 1, 256 << 20, &options->batch_bytes);
+	most = MAX(memory / 12, 2 * options->batch_bytes);
+	options->output_bytes = MAX(OUTPUT_BYTES_MIN, OUTPUT_PER_INPUT * options->batch_bytes);
+	options->output_bytes = MIN(options->output_bytes, most);
+	return ret;
+}
+
 static int read_limits(struct kb_transform_options *options)
 {
 	return kb_opt_s64("batch-records", 1, INT32_MAX, &options->batch_records) ?:
-	       kb_opt_size("batch-bytes", 1, 256 << 20, &options->batch_bytes) ?:
+	       read_sizes(options) ?:
 	       kb_arg_span("--linger", kb_opt_get("linger"), 0, INT32_MAX, &options->linger_ms) ?:
 	       kb_arg_span("--timeout", kb_opt_get("timeout"), 1, INT32_MAX,
 			   &options->timeout_ms) ?:
@@ -110,7 +130,6 @@ static int cmd_transform(int argc, char **argv)
 		.argv = argv + 2,
 		.hold = kb_opt_has("hold"),
 		.batch_records = 1000000,
-		.batch_bytes = 16 << 20,
 		.linger_ms = 5,
 		.timeout_ms = 30000,
 	};

@@ -24,6 +24,7 @@
  * @hold: retention is to wait for the group
  * @batch_records: the most records of a batch
  * @batch_bytes: the size at which a batch is full
+ * @output_bytes: the most output of one run
  * @linger_ms: how long the first record of a batch waits for more
  * @timeout_ms: how long one run of the command may take
  * @idle_ms: --idle, or 0
@@ -42,6 +43,7 @@ struct kb_transform_options {
 	bool hold;
 	int64_t batch_records;
 	int64_t batch_bytes;
+	int64_t output_bytes;
 	int64_t linger_ms;
 	int64_t timeout_ms;
 	int64_t idle_ms;

@@ -17,8 +17,6 @@
 
 #include "transform/runner.h"
 
-#define OUTPUT_BYTES_MIN	(64 << 20)
-#define OUTPUT_PER_INPUT	8
 /* Larger pipes save switches between the two processes. */
 #define PIPE_BYTES		(256 << 10)
 #define SLOT			0
@@ -44,7 +42,7 @@ int kb_runner_init(struct kb_runner *runner, const struct kb_transform_options *
 	int err = kb_children_init(&runner->children, 1);
 
 	runner->options = options;
-	runner->output_max = (size_t)MAX(OUTPUT_BYTES_MIN, OUTPUT_PER_INPUT * options->batch_bytes);
+	runner->output_max = (size_t)options->output_bytes;
 	return err ? kb_fail(err, NULL, "cannot start processes: %s", strerror(err)) : KB_OK;
 }
 
@@ -183,8 +181,7 @@ static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fa
 		if (runner->output.len > runner->output_max) {
 			kb_fault_set(fault, KB_FAULT_FLOOD, "the command wrote more than %s",
 				     kb_human_bytes(runner->output_max, size));
-			return kb_fault_hint(fault, "the limit is %d times --batch-bytes",
-					     OUTPUT_PER_INPUT);
+			return kb_fault_hint(fault, "the limit grows with --batch-bytes");
 		}
 		if (child->exited && !judge_exit(runner, child->status, fault))
 			return false;
