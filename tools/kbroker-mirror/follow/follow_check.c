@@ -1,16 +1,41 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * Is the source's log the one that was copied? Each time a partition begins, it fetches its last local record first,
- * and compares it. If compaction may have removed that record at the source, it steps back until both sides have a
- * record at one offset.
+ * Checks that the source's log is still the one that the mirror has copied.
  *
- * A new topic may have overtaken the mirror between two fetches, and then has the last record, too.
- * So from time to time, and in any doubt, the check also fetches an earlier record: the anchor.
- * Only when that is equal does the last record become the anchor.
+ * Suppose that the mirror has offsets 0 to 999, and the source's topic is recreated and refilled up
+ * to offset 1499. A fetch at offset 1000 succeeds. Without a check, the mirror would join two
+ * unrelated logs. When retention at the source later moved the log start to 1000, the mirror would
+ * also delete the only remaining copy of the old records.
  *
- * Nothing that a survey reports removes local records before a check has passed that began after that survey. Records
- * that no check can reach, because the source has none of their offsets, are kept: its topic may be a new one. They go
- * only if the mirror has watched the source remove them.
+ * So whenever a partition starts fetching, it first fetches the source's record at the offset of
+ * the last local one, 999, and compares their hashes. If compaction may have removed that record at
+ * the source, the check steps back until both sides have a record at the same offset.
+ *
+ * That is not enough if the topic is recreated and refilled between two fetches. The mirror then
+ * copies offsets 1000 to 1499 from the new topic, so its last record matches. It therefore also
+ * remembers an earlier record, the anchor, and compares that every ANCHOR_MS and whenever the
+ * partition is doubted. An anchor at offset 900 reveals the new topic. A usable anchor is replaced
+ * by the last record only after that comparison.
+ *
+ * The code uses these terms:
+ *
+ * - A survey is the periodic query of the source's topics and of their start and end offsets.
+ * - The notes are numbers that the mirror saves in a local file for its next start (notes.h).
+ * - A partition is doubted after the source lacked it, had a shorter or different log, or showed a
+ *   new topic id. Compaction then no longer excuses a missing last record. A check that passes ends
+ *   this.
+ * - A partition is watched if, since its last check, every survey came on time and showed no offset
+ *   that went back. The mirror then assumes that the topic was not recreated.
+ * - Local records are kept if no check can reach them, because the source has none of their
+ *   offsets. They may be all that is left of an earlier topic. must_keep() has the exceptions.
+ *
+ * These invariants hold:
+ *
+ * - A partition copies records only after a check has passed. If the logs differ, it stops copying
+ *   and leaves the local log as it is.
+ * - A log start that a survey reports removes local records only after a check has passed that
+ *   began after that survey.
+ * - The mirror removes no records from a partition while it has kept records.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -85,6 +110,11 @@ bool kb_part_anchor_is_due(const struct kb_follow_part *part)
 	       (part->doubted || kb_mono_ms() - part->anchor.set_ms >= ANCHOR_MS);
 }
 
+/*
+ * @rec is the source's first record at or after the anchor's offset. A missing anchor counts as a
+ * difference unless compaction may have removed it. If there is no difference, the last record
+ * becomes the anchor, and the check starts again at that record.
+ */
 static void compare_anchor(struct kb_follow_part *part, const struct kbr_record *rec)
 {
 	bool found = rec && rec->offset == part->anchor.offset;
@@ -146,8 +176,12 @@ static bool is_transient(const char *topic)
 }
 
 /*
- * The source begins behind the last local record. It has either removed what was copied, or overtaken the copy. The
- * second is usual only for a first copy, which reads just what retention removes next.
+ * Decides whether to keep the local records when the source's log starts after the last of them.
+ *
+ * Suppose that the mirror has offsets 0 to 999. If it has watched the source's start move to 1000,
+ * the source has removed the records that were copied, and the mirror may remove them too. If the
+ * partition was not watched, or the start has jumped to 1200, the source may have a new topic. Such
+ * a jump is normal only during a first copy, which reads the records that retention removes next.
  */
 static bool must_keep(const struct kb_follow_part *part)
 {
@@ -362,6 +396,16 @@ static void compare_earlier(struct kb_follow_part *part, const struct kbr_record
 		part->check.matched |= reader->rec.offset == rec->offset;
 }
 
+/*
+ * When the fetch reaches or passes the offset of the last local record, there are three cases. If
+ * the source has that record, the hashes decide. If it lacks the record, and the topic is not
+ * compacted or the partition is doubted, the logs differ. Otherwise compaction may have removed the
+ * record, and any earlier record that has matched is enough.
+ *
+ * If none has matched, the check starts again 32 offsets before the last record, then 1024, and so
+ * on. When it has reached the first offset that both logs cover, it passes, but keeps the local
+ * records.
+ */
 void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, unsigned int epoch)
 {
 	struct kb_check *check = &part->check;
