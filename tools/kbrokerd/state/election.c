@@ -358,6 +358,12 @@ static s32 kbd_partition_pick_unclean(struct kbd_partition *part, const struct k
 	return id;
 }
 
+/*
+ * A leader that is in sync, and neither stopping nor demoted, stays. Otherwise the candidates are,
+ * in this order: the members of the ISR, the present leader while it is stopping, and the members
+ * of the ELR that are not doubted. If unclean elections are enabled, the rest of the ELR follows,
+ * and then any replica. The caller raises the epochs.
+ */
 static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_brokers *brokers)
 {
 	struct kbd_set trusted = part->elr;
@@ -458,8 +464,13 @@ static bool kbd_log_continues(const struct kbd_log *log, const struct kbd_choice
 }
 
 /*
- * Whether @log has all records of the best log, and additional ones. A later epoch alone does not prove that: its
- * leader may have been elected before the last records of the best log were committed.
+ * Whether @log has all records of the best log, and additional ones.
+ *
+ * A later epoch alone does not prove that, because its leader may have been elected before the last
+ * records of the best log were committed. Suppose that the best log ends at offset 150 in epoch 4,
+ * and @log at offset 200 in epoch 5. If epoch 4 ends at offset 120 in @log, then @log has other
+ * records at offsets 120 to 149. It contains the best log only if its epoch 4 ends at offset 150 or
+ * later.
  */
 static bool kbd_log_contains(const struct kbd_log *log, const struct kbd_choice *best)
 {
@@ -489,9 +500,14 @@ static bool kbd_choice_improve(struct kbd_choice *best, const struct kbd_set *am
 }
 
 /*
- * An eligible log that has lost committed records is a prefix of an intact one, so the longest eligible log has all
- * committed records if any does. A replica outside the ELR is a safe leader if it contains that log. Such a replica
- * also wins if its high watermark shows that the eligible log is an old copy.
+ * An eligible log that has lost committed records is a prefix of an intact one. So if any eligible
+ * log has all committed records, the most recent one has them, and the choice begins with that log.
+ *
+ * A replica outside the ELR can replace it for two reasons. If its log contains the chosen one, it
+ * is just as safe, and may have records that the chosen one has lost. If its log is more recent and
+ * its high watermark is beyond the end of the chosen log, that log is an old copy. For example, an
+ * eligible log that ends at offset 100 loses to one with the high watermark 140. That election
+ * counts as unclean, because records after offset 140 may have been committed too.
  */
 s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
@@ -759,6 +775,7 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 	/* A stopping leader stayed in the ISR; if another broker leads now, remove it. */
 	kbd_partition_drop_dead(part, brokers);
 	kbd_partition_end_reassignment(part);
+	/* The end of a reassignment may have removed the leader's replica. */
 	kbd_partition_elect(part, brokers);
 	kbd_partition_drop_slow(part, brokers);
 	if (part->isr.count >= kbd_min_isr(part))

@@ -1,24 +1,37 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The controller's decisions: which broker leads a partition, which replicas are in
- * sync, and which may become leaders. There is no I/O, no clock and no allocation, so
- * that every daemon that applies the same log comes to the same result. The code is
- * part of kbrokerd and of the simulation.
+ * The controller's decisions: which broker leads a partition, which replicas are in sync, and which
+ * may become leaders.
  *
- * The rules are Kafka's: clean election from the in-sync set in assignment
- * order, eligible leader replicas (KIP-966), broker epochs in changes of the
- * in-sync set (KIP-903), compare-and-set by partition epoch.
+ * Followers truncate their logs to match the leader's, so a leader that lacks committed records
+ * destroys them everywhere. Suppose that a partition has the replicas 1, 2 and 3, and that
+ * min.insync.replicas is 2. Broker 3 leaves the ISR at offset 100, and the others commit up to
+ * offset 150. Then broker 2 shuts down, and broker 1 loses power. If broker 3 returns first and is
+ * elected, 50 acknowledged records are lost. So the partition waits, unless unclean elections are
+ * enabled.
  *
- * Invariants of each partition (kbd_partition_check()):
+ * The high watermark does not rise while the ISR is below its minimum. Brokers 2 and 1 therefore
+ * still have all committed records, and become eligible leader replicas (the ELR). Broker 2 may
+ * lead as soon as it returns. Broker 1 is doubted, because the recovery of its log after the
+ * unclean stop may have truncated committed records. In a clean election it leads only after a
+ * comparison of the replicas' logs (kbd_partition_choose()).
  *
- *	- the members of ISR and ELR are replicas, each listed once and in one of
- *	  the two; the leader is in the ISR
- *	- the leader is registered and not fenced; it is shutting down only if no
- *	  other broker could lead
- *	- the ELR is empty while the ISR has min_isr members or more
- *	- the doubted replicas are members of the ELR
- *	- the leader epoch increases with each change of the leader, the partition
- *	  epoch with every change
+ * The other rules are Kafka's, as is the ELR (KIP-966). A clean election picks from the ISR in
+ * assignment order. A change of the ISR must name the broker epochs of new members (KIP-903), and
+ * the current partition epoch.
+ *
+ * The code does no I/O, reads no clock and allocates nothing, so that every daemon that applies the
+ * same log comes to the same result. It is part of kbrokerd and of the simulation.
+ *
+ * Each partition keeps these invariants. kbd_partition_check() checks all but the last.
+ *
+ * - Each member of the ISR or the ELR is a replica, and is listed once and in only one of the two.
+ * - The leader is in the ISR, and is registered and not fenced. It is shutting down only if no
+ *   other member of the ISR could lead.
+ * - The ELR is empty while the ISR has min_isr members or more.
+ * - The doubted replicas are members of the ELR.
+ * - The leader epoch increases with each change of the leader, and the partition epoch with every
+ *   change.
  *
  * "H5" to "H9" below refer to the assumptions that tests/static/model/replication.pml lists.
  */
@@ -75,8 +88,8 @@ struct kbd_broker {
 
 /**
  * struct kbd_brokers - all registered brokers, sorted by id
- * @count: number of brokers
- * @broker: the brokers
+ * @count: number of entries of @broker that are in use
+ * @broker: every registered broker, including the fenced ones
  * @note_unclean: record unclean elections in kbd_partition.unclean_epoch, which the brokers receive (level 5)
  */
 struct kbd_brokers {
@@ -256,7 +269,7 @@ struct kbd_log {
 
 /**
  * struct kbd_tails - the brokers' log reports for a leaderless partition, all from one leader epoch
- * @from: the brokers
+ * @from: the brokers that have reported
  * @broker_epoch: each broker's epoch at the time of its report, in the order of @from
  * @log: each broker's report, in the order of @from
  */
