@@ -1,5 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* Recognizes a node that runs from an old copy of its disks; see generations.h. */
+/*
+ * Recognizes a node that runs from an old copy of its disks. generations.h describes the failure
+ * and the invariants.
+ *
+ * Three numbers are compared: the generation in the broker's directory, the one in the daemon's
+ * directory, and the highest one that this node is known to have reported. Suppose that the last is
+ * 900. If both directories have 500, the whole node was restored: its logs are old, and its daemon
+ * may have forgotten votes. If only the broker's directory has 500, the logs are old, but the
+ * daemon may still vote. If only the daemon's directory has 500, this file draws no conclusion.
+ */
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -51,7 +60,7 @@ struct job {
 
 /**
  * struct kbd_generations - the generations that this daemon knows
- * @daemon: the daemon
+ * @daemon: the daemon that owns this state
  * @known: the generations of all nodes. This node's entry is what the others know of it
  * @of_logs: the generation in the broker's directory, or 0
  * @of_daemon: the generation in the daemon's directory, or 0
@@ -64,7 +73,7 @@ struct job {
  * @saved_ms: when @known was last stored
  * @urgent: @known is to be stored at once
  * @busy: @job is running
- * @job: the only one
+ * @job: the current read or write of the files; only one runs at a time
  */
 struct kbd_generations {
 	struct kbd_daemon *daemon;
@@ -339,6 +348,12 @@ static bool has_caught_up(const struct kbd_generations *gens)
 	return true;
 }
 
+/*
+ * Stores the next generation if it is due. The new one exceeds all three known numbers, so it
+ * erases the evidence that a directory is an old copy. It therefore waits until the daemon no
+ * longer has to join again, and the controller has the broker's registration, which reports old
+ * logs.
+ */
 static void rise(struct kbd_generations *gens)
 {
 	u64 last = MAX(MAX(gens->of_logs, gens->of_daemon), known_of_self(gens));

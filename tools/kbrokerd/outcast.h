@@ -1,11 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Handling of a daemon whose Raft log is unusable. Such a daemon does not vote, and refuses each request with the
- * reason.
+ * Handles a daemon whose Raft log is unusable. Such a daemon does not vote, and refuses each
+ * request with the reason. There are three cases, which differ in what the node may still have to
+ * offer.
  *
- * A log that is an old copy or damaged only lacks entries, so the daemon rejoins as a new member. A log that has
- * continued from an old copy has diverged from the cluster's, and the broker may have different records at the same
- * offsets and epochs. Only the operator may discard those, so the daemon fences its broker and waits.
+ * A log that is an old copy or corrupt only lacks entries (generations.h). Its vote could elect a
+ * controller that lacks them too, so the daemon joins again as a new member.
+ *
+ * A log that has continued from an old copy has diverged. Suppose that node 1 is restored from a
+ * snapshot in which it was the only voter, while nodes 2 and 3 continue the real cluster. Node 1
+ * elects itself and accepts records at offsets 100 to 149, where the others have different records,
+ * perhaps in the same leader epoch. If it simply joined again, the replicas would disagree
+ * unnoticed, or its records would be truncated. Only the operator may discard them, so the daemon
+ * fences its broker and waits.
+ *
+ * A duplicate is a copy of a node whose original still answers at another address (discovery.c).
+ * Both would vote under one id, so the copy withdraws like a diverged daemon.
+ *
+ * A marker file in the daemon's directory records each of the last two cases, so a restart does not
+ * let such a node back in.
  */
 #ifndef _KBROKERD_OUTCAST_H
 #define _KBROKERD_OUTCAST_H
