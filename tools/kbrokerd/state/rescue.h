@@ -1,8 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state with which the surviving nodes continue after the majority is lost. It is built from the state in one
- * survivor's log, which lacks whatever the others decided without that node. So the new cluster begins with a recovery
- * (recover.h), in which the survivors report their logs.
+ * The state with which the surviving nodes continue after the majority is lost.
+ *
+ * The state is built from one survivor's log, which lacks whatever the others decided without that
+ * node. Suppose that the log of node 3 ends when a partition has leader epoch 7 and node 3 is in
+ * its ISR. Nodes 1 and 2 then remove node 3 from the ISR and reach epoch 9, before both are lost.
+ * If the survivors continued from that log, they would trust an outdated ISR, and use epochs 8 and
+ * 9 again for different records. So the new state keeps these invariants:
+ *
+ * - The old log does not decide who leads. The new cluster begins with a recovery (recover.h), in
+ *   which the survivors report their logs. The topics of the old log count as one more report.
+ * - Broker epochs, leader epochs, Raft terms and Raft indexes skip far ahead, so that they do not
+ *   repeat any that the lost nodes have used.
+ * - Only the survivors remain registered. Each of them is fenced and has a new broker epoch, so no
+ *   report from before the rescue counts.
  */
 #ifndef _KBROKERD_STATE_RESCUE_H
 #define _KBROKERD_STATE_RESCUE_H
