@@ -1,7 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * "kbroker cluster rescue": make a cluster of the nodes that are left after the loss of the majority. The
- * command decides and leaves an order, which the daemon carries out at its next start (kbrokerd/survivor.h).
+ * "kbroker cluster rescue" makes a cluster of the nodes that are left after the majority is lost.
+ *
+ * The danger is a second cluster beside one that still works. Suppose that node 3 is only cut off
+ * from nodes 1 and 2. After a rescue on node 3, both sides would accept different records at the
+ * same offsets. The command cannot tell an unreachable node from a lost one, so the operator has to
+ * confirm the loss. The command ensures the following:
+ *
+ * - It refuses if a node that it reaches has a controller, or if the survivors are a majority.
+ *   --force only overrides a majority that depends on nodes that the operator has named but that do
+ *   not answer.
+ * - After the operator has answered the question, it asks the nodes again, and refuses if the
+ *   survivors have changed.
+ * - The survivors get a new secret, so a lost node that returns cannot talk to them.
+ * - Another survivor joins only while the new cluster waits for it, because its broker would
+ *   otherwise have to drop its logs.
+ *
+ * The command only decides and leaves an order, which the daemon executes at its next start
+ * (kbrokerd/survivor.h).
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -38,7 +54,7 @@ const struct kb_opt kb_cluster_rescue_opts[] = {
  * @node: its settings and token
  * @broker: name of its broker, "" for a witness
  * @begun: an earlier run has left the order, so that the node only has to start
- * @survivors: their ids, to be freed; NULL unless this run begins the rescue
+ * @survivors: the surviving nodes' ids, to be freed; NULL unless this run begins the rescue
  */
 struct rescue {
 	struct kb_setup node;
