@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * The ownership of a place; see owner.h.
+ * Decides whether this broker owns its remote storage (the place); see owner.h.
  *
- * The store has the only copy of old records. A clone of a broker has the same configs and
- * credentials, so its retention would delete the original's records, and its uploads would replace
- * them. A clone from a block snapshot cannot be told from the original by anything on its disk.
- * These invariants prevent that loss:
+ * The store has the only copy of old records. Suppose that a broker has offsets 0 to 999 only in
+ * the store, and that an operator starts a clone of its disk for a test and shortens the retention
+ * there. The clone has the same configs and credentials, so it would delete those records. Its
+ * uploads from offset 1000 on would also replace the original's. Nothing on the disk distinguishes
+ * a clone from a block snapshot from the original, so each node also keeps a changing mark in both
+ * its directory and the store (owner_mark.h). These invariants prevent the loss:
  *
  * 1. Only the owner writes to the store: objects, markers, tombstones, descriptions and marks.
  * 2. Each node of the owner renews its mark every RENEW_MS, also while it is idle. A copy whose
@@ -16,13 +18,18 @@
  * 4. A node that has found itself to be a copy remembers that, for its whole cluster, until
  *    "kbroker tier own". It does not take over when the original stops.
  *
- * The file _tier/owner names an origin and a token. A broker is the owner if it has that origin,
- * its remote.log.storage.owner has that token, and its marks agree (owner_mark.h). A node whose
- * marks disagree sets the token to NOBODY, since the rest of its cluster may be copies as well.
+ * The file _tier/owner names an origin, which is the id of a cluster or of a standalone broker's
+ * directory, and a token. A broker is the owner if it has that origin, its remote.log.storage.owner
+ * has that token, and its marks agree. A node whose marks disagree sets its token to NOBODY, since
+ * the rest of its cluster may be copies as well.
  *
  * A broker without a token claims a place that has no tiers, and gives itself the token FIRST. All
- * nodes of a cluster write the same, so they cannot race. From then on the token tells a new node
- * that an empty place is the wrong one. Its absence gives away a new cluster that has the old id.
+ * nodes of a cluster write the same file, so they cannot race. From then on, a new node that has
+ * the token but finds an empty place knows that it is the wrong place. A broker that has no token
+ * but finds marks that it has not made may belong to a new cluster with the old id, and only reads.
+ *
+ * Ownership is not a lock. A broker acts on its last answer for as long as valid_ms allows, so a
+ * former owner can still write for that long after a takeover.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -66,11 +73,11 @@ static const int64_t valid_ms[] = {
  * @renewed_ms: when the marks were renewed
  * @kept_ms: when that was last tried without the controller
  * @watch_ms: since when the store has shown the mark @watched without a failure, or NEVER
- * @watched: that mark
+ * @watched: the store's mark when the watch began
  * @has_watched: a watch has ended well, which a full disk or a command cannot record in the mark
- * @result: the answer
- * @cause: its cause, unless it is 1
- * @term: the term, if it is 1
+ * @result: the result of the last verify()
+ * @cause: the message for @result, unless that is 1
+ * @term: the origin and the token of the owner's file, if @result is 1
  * @denied: the log says that the broker is not the owner
  */
 struct kb_tier_owner {
@@ -236,7 +243,16 @@ static int resign(struct kb_tier_owner *owner, const char *cause)
 	return kb_store_fail(0, "%s %s" PAUSED, owner->broker.dir, cause);
 }
 
-/* @stored was requested after @asked_ms. Returns 1 if the watch is over, or as verify(). */
+/*
+ * Watches the store's mark for signs of a running original. A normal renewal raises the serial
+ * number, which kb_marks_judge() notices. An original whose disk is full changes only the beat, so
+ * that is compared here.
+ *
+ * @stored was requested after @asked_ms. The length of the watch is measured up to that time and
+ * not up to now, because a slow response may show the mark as it was long ago.
+ *
+ * Return: 1 if the watch is over; otherwise as verify().
+ */
 static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int64_t asked_ms)
 {
 	if (owner->watch_ms != NEVER && stored->beat[0] &&
