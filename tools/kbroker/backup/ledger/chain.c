@@ -118,7 +118,14 @@ static bool share_object(const struct kb_extent *a, const struct kb_extent *b, i
 	return same;
 }
 
-/* Returns an enum verdict or a negative errno. */
+/*
+ * Compares the first record of @seam with the first record that @extent has from the same offset
+ * on. The verdict is UNKNOWN if neither has a record in the range that both cover, for example
+ * because @extent ends exactly where @seam starts. It is also UNKNOWN if @extent belongs to the
+ * same topic and a needed object is lost or archived.
+ *
+ * Return: an enum verdict or a negative errno.
+ */
 static int compare(const struct seam *seam, const struct kb_extent *extent,
 		   struct kb_buffer *buffer)
 {
@@ -289,7 +296,14 @@ static int link_original(struct kb_chain *chain, const struct kb_extents *extent
 
 /* ---- the chain ---- */
 
-/* Without a common record, only the newest older extent of the same topic can be the one. */
+/*
+ * Searches @extents, newest first, for one that starts before @seam and has its first record. The
+ * topic's id does not matter for such a match.
+ *
+ * Without a record to compare, only the newest earlier extent of the same topic qualifies, even if
+ * a gap follows it. If that extent has a different record and no other one matches, it becomes the
+ * chain's rival, and the chain ends here.
+ */
 static int find_predecessor(struct kb_chain *chain, const struct kb_extents *extents,
 			    const struct seam *seam, struct kb_buffer *buffer,
 			    const struct kb_extent **found)

@@ -1,9 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The extents that lead up to a log. The same topic and offsets can stand for other records after
- * a loss, and a restored topic has the same records under another id. So an extent precedes a log,
- * or another extent, if it has the record with which that begins. A partition without such a
- * record follows the original of its topic, which a restore's note or another partition shows.
+ * Finds the extents that hold the earlier records of a log.
+ *
+ * Topic ids and offsets are not enough for that. Suppose that backups have saved offsets 0 to 999,
+ * and the log then loses the records from offset 800 on and writes others there. When retention has
+ * moved the log's start to 900, the old extent still covers offset 899, but with a record that
+ * never preceded this log. Conversely, a restored topic has the same records as its original under
+ * another id. So the records decide: an extent precedes a log, or another extent, if it has the
+ * record with which that one begins.
+ *
+ * If there is no record to compare, the newest extent of the same topic that starts earlier is
+ * taken. Failing that, the partition follows the original of its topic. A note from the restore
+ * names the original, or else a matching record in any partition does.
+ *
+ * A chain keeps these invariants:
+ *
+ * - Each link starts at a lower offset than the one before it, and ends no later than that one
+ *   starts. So no offset is supplied twice, although there can be gaps.
+ * - A link that was found through a restore's note ends no later than the restore did.
  *
  * The functions return 0 or a negative errno, and leave the cause in kb_store_error().
  */
@@ -22,7 +36,7 @@ struct kb_descent {
 /**
  * struct kb_kin - the topics of one name; set the first two members to start
  * @ledger: has their extents
- * @name: the name
+ * @name: the topic name that they share
  * @list: the topics whose descent was looked up
  * @count: number of @list
  */
