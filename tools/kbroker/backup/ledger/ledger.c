@@ -1,5 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The files of the ledger: two equal copies of each of its last two generations. */
+/*
+ * The files of the ledger.
+ *
+ * The ledger lists the extents of the history and says how long they are kept. If a crash or a
+ * corrupt file made it look empty, the place would seem to have no history. So it is never changed
+ * in place. A backup that has read generation 7 writes two equal copies of generation 8, such as
+ * 8-1f2e3d4c.a and 8-1f2e3d4c.b. The random part keeps concurrent backups from overwriting each
+ * other's files. These invariants hold:
+ *
+ * - Old files are removed only after both new copies have been read back, or a later generation has
+ *   replaced them. The generation that was read stays, so the example leaves generations 7 and 8.
+ * - A reader takes the newest file that is neither missing nor corrupt. Any other error, such as an
+ *   unreachable store, fails the command instead of selecting an older file.
+ * - A place without a ledger file counts as having no history only if the history has no objects
+ *   and the place lacks the sign, KB_KEY_HAS_HISTORY. Each save writes the sign last.
+ * - The sign repeats the span. If it is readable, falling back to an older ledger does not shorten
+ *   the time for which records are kept.
+ */
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
