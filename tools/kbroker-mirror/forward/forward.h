@@ -2,13 +2,24 @@
 /*
  * Forwarding local topics to another Kafka: "kbroker mirror --to".
  *
- * Only the target records reliably what has been forwarded. Each transaction there writes records, and also the
- * positions after them to a topic for this source. After any failure the link (the sender) drops its client, and
- * begins a new session with the positions that it reads from the target.
+ * Suppose that the forwarder sends offsets 100 to 199, and the connection breaks before the
+ * response arrives. It cannot know whether the target has them. Resuming at offset 100 could
+ * duplicate them, and resuming at 200 could lose them. No local file can settle that, so the
+ * position is stored at the target, in a topic for this source (forward_positions.c). These
+ * invariants hold:
  *
- * There are two threads. The main one looks at the local broker and publishes the status, whatever the link
- * does. The link's thread talks to the target. Each holds kb_forward.lock, except while it waits. The main
- * thread adds partitions, and may close their devices; only the link's thread removes one.
+ * - Each transaction at the target writes records together with the positions after them. In the
+ *   example, the target has either the records and the position 200, or neither.
+ * - When the outcome of a transaction is unknown, the link (the sender) drops its client and begins
+ *   a new session. That uses the same transactional id, so the target first ends the old
+ *   transaction.
+ * - A partition sends nothing in a session until it has taken its position from the target. The
+ *   local file never overrides a position that the target has.
+ *
+ * There are two threads. The main one looks at the local broker and publishes the status, whatever
+ * the link does. The link's thread talks to the target. Each holds kb_forward.lock, except while it
+ * waits. The main thread adds partitions, and may close their devices; only the link's thread
+ * removes one.
  */
 #ifndef KBROKER_MIRROR_FORWARD_H
 #define KBROKER_MIRROR_FORWARD_H
@@ -64,9 +75,9 @@ struct kb_forward_position {
 
 /**
  * struct kb_forward_topic - a local topic that is forwarded
- * @next: the next one
- * @name: its name
- * @id: its id
+ * @next: the next topic in the list kb_forward.topics
+ * @name: its name at the local broker
+ * @id: its id at the local broker, which is part of the keys of its positions
  * @target: its name at the target
  * @parts: its partitions
  * @count: number of @parts
@@ -120,8 +131,8 @@ struct kb_forward_topic {
 
 /**
  * struct kb_forward_part - a partition of a forwarded topic
- * @topic: the topic
- * @index: its number
+ * @topic: the local topic that it belongs to
+ * @index: its partition number in the local topic
  * @key: the record key under which the target stores this partition's position
  * @done: the committed position; before the first session, the one in the local file
  * @sent: the position including the records of the open transaction
@@ -193,7 +204,7 @@ struct kb_forward_part {
  * @in_cluster: the local broker is in a cluster, so other machines may have forwarded the same partitions
  * @running: the local broker is running
  * @machine: hash of this machine's identity
- * @topics: the topics
+ * @topics: head of the list of forwarded topics
  * @configs_ms: when their configs were read
  * @hints: the positions cached in a local file, by key; used until the target's positions have been read
  * @saved_ms: when the local file was written
@@ -204,14 +215,14 @@ struct kb_forward_part {
  * @epoll: wakes the link when a device has records
  * @reader: reads @buf
  * @buf: batches of one read
- * @buf_size: its size
+ * @buf_size: bytes allocated for @buf
  * @state: the state of the connection to the target
  * @error: why the link is down, or NULL
  * @warned_ms: when @error was last printed
  * @sessions: sessions that have read the positions
  * @shares_id: another process has used the same transactional id at the target
  * @records: forwarded by this process
- * @bytes: their bytes
+ * @bytes: size of the keys, values and headers of those records
  */
 struct kb_forward {
 	const struct kb_mirror *mirror;
@@ -297,7 +308,7 @@ void kb_forward_drop_topics(struct kb_forward *fwd, bool all);
 /**
  * struct kb_session - one client of the target, from its start to its first failure
  * @fwd: the forwarder
- * @producer: the client
+ * @producer: librdkafka's transactional producer
  * @id: the transactional id, which also names the topic of the positions
  * @timeout_ms: transaction.timeout.ms
  * @positions_topic: the topic that stores the positions

@@ -7,8 +7,13 @@
  *	checkpoint			all positions follow in the same transaction
  *	session				a session has begun
  *
- * A session first commits its own record. Once it reads that back, it has seen every earlier transaction,
- * whichever broker answers. It reads only from the last checkpoint on, since the link may be slow.
+ * Reading up to the end that a broker reports would not be safe. If the previous session has just
+ * committed the position 200, a broker may still hide that transaction and show the position 100,
+ * and 100 records would be sent twice. So a session first commits a record of its own, and reads
+ * until that record arrives. It has then seen every earlier transaction, whichever broker answers.
+ *
+ * The connection may be slow, so the session reads only the end of the topic. It widens that window
+ * until the window has a checkpoint or covers the whole topic.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -105,7 +110,7 @@ bool kb_positions_write(struct kb_session *session, size_t *bytes)
  * struct reading - the end of the topic, while it is read
  * @session: its session
  * @topic: the consumer's handle
- * @checkpoint: there was one
+ * @checkpoint: a checkpoint was among the records read
  * @complete: the session's own record has come
  * @writer: the last record before it that names a process, or NULL
  */
