@@ -39,7 +39,8 @@ OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmod/ops/entry_ops.o kmod/broker/entry.o \
 	kmod/base/refusal.o kmod/chardev/words.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
 # Headers that module/kernel.h and module/broker.h replace
-REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h broker/disk_reserve.h \
+REPLACED := $(addprefix $(BUILD)/replaced/,auth/acl.h auth/audit.h auth/quota.h broker/broker.h \
+	broker/cluster.h broker/disk_reserve.h \
 	groups/group_config.h ops/acl_ops.h ops/user_ops.h storage/checkpoint.h \
 	$(patsubst %,linux/%.h,cred ctype init_task math64 mm mutex random rbtree rwsem spinlock time64 uio user_namespace))
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)

@@ -45,6 +45,9 @@ struct kbr_entry fuzz_entry(const u8 *data, size_t size);
 int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char **buf, size_t *len);
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf, size_t len);
 
+/* auth/acl.h */
+#define kbr_acls_ask_again(broker)	((void)0)
+
 /* auth/audit.h */
 void kbr_audit_note_entry(struct kbr_broker *broker, const char *resource, const char *name, const char *value,
 			  bool deleted);
