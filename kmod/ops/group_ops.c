@@ -11,6 +11,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/proto.h"
 #include "control/op.h"
