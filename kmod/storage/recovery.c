@@ -1,20 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Opens a log: finds its files, decides how much of them to trust, and
- * determines where the log ends.
+ * Opens a log: finds its files, decides how much of them to trust, and determines where the log
+ * ends.
  *
- * After a clean stop, file sizes and the last index entries are trusted and
- * only the batches behind the last entry are read. After a crash, everything
- * from the recovery point on is read and checked. The first batch that is
- * torn, wrong or out of order ends the log, and everything from there on is
- * removed: none of it was acknowledged, unless the disk has damaged it. That
- * cannot be told here, so whole batches behind it are set aside first, and a cluster
- * compares its logs (H9). A bad batch below the recovery point means that the disk has lost
- * synced records: nothing is removed then, and the log ends before the damage. The same holds
- * below the end that the journal requires.
+ * A crash can leave a torn batch at the end of a log, which must be removed. A failing disk can
+ * leave the same bytes among acknowledged records, and truncating there would lose them silently.
+ * Recovery tells the two apart by the recovery point, an offset below which the segments are known
+ * to have been synced, and by the end that the journal requires (journal_replay.c).
  *
- * Nothing on disk is trusted: names, sizes, index entries and snapshots are
- * checked before use, and loops continue only while positions rise.
+ * Suppose that the recovery point is 1000. If the first torn, corrupt or misplaced batch is at
+ * offset 1200, the log is truncated to 1200. If recovery finds such a batch at 900, the disk has
+ * lost synced records: the log is stopped, ends before that batch, and is not truncated. The same
+ * happens at 1200 if the journal shows that the log had reached 1300.
+ *
+ * After a crash, every batch from the recovery point on is read and checked. After a clean stop,
+ * file sizes and the last index entries are trusted, and only the headers after the last entry are
+ * read. Corruption further back is usually left for readers and the scrub to find.
+ *
+ * Recovery keeps these invariants:
+ *
+ * - A truncation never removes a batch below the recovery point or the journal's required end.
+ * - A stopped log keeps its old recovery point, so the next start finds the corruption again.
+ * - The disk may also have corrupted acknowledged records above the recovery point, which looks
+ *   like a torn write. So the intact batches after the bad one are set aside before the truncation,
+ *   and a cluster compares its logs (H9).
+ * - A truncation is durable before new records reuse its offsets. Leader epochs, producer snapshots
+ *   and aborted transactions beyond the new end are discarded with it.
+ * - Names, sizes, index entries and snapshots are checked before use, and loops continue only while
+ *   positions rise.
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -286,7 +299,15 @@ static void kbr_recovery_pass(struct kbr_recovery *rec, const struct kbr_batch *
 		rec->log->transactional = true;
 }
 
-/* Is the base offset of the current batch of @scan damaged? The one before ends at rec->offset. */
+/*
+ * Is the base offset of the current batch of @scan corrupt? The batch before it ends at
+ * rec->offset.
+ *
+ * The CRC of a batch does not cover its base offset, and compaction leaves legitimate gaps. A
+ * flipped bit that turns offset 100 into 4196 therefore looks like a gap, unless the batch then
+ * overlaps its successor. For the log's last batch, this function supplies the offset at which a
+ * successor would begin, if there is evidence for one.
+ */
 static bool kbr_recovery_misplaces(struct kbr_recovery *rec, const struct kbr_segment *seg,
 				   const struct kbr_scan *scan, const struct kbr_batch *batch)
 {
@@ -758,7 +779,7 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
 
 /**
  * struct kbr_replay - reads a log once more, from an offset on
- * @log: the log
+ * @log: the log whose batches are passed to @note
  * @note: called for each batch; kbr_scan_body() gives all of it
  * @producers: the producer state that @note builds; NULL at first
  * @open: the open transactions of these producers
