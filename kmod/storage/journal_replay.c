@@ -1,8 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Writes the journal's entries back into segments: for all logs at startup, and for one log after a failed
- * sync. Writing an entry is idempotent, so a replay may be interrupted at any point and repeated.
- * A start also learns how far each log must reach; the log's recovery finds out whether it does.
+ * Writes the journal's entries back into segments: for all logs at startup, and for one log after a
+ * failed sync.
+ *
+ * A record can be acknowledged as soon as the journal has it on disk, while its segment has it only
+ * in the page cache. After a power cut, the segment may end at offset 100 although offsets up to
+ * 119 were acknowledged. Recovery alone would take 100 for the end of the log. The replay runs
+ * first and writes the missing bytes to their positions. It also notes that this log must reach
+ * 120, so that recovery stops the log if it is shorter; see kbr_journal_judge().
+ *
+ * The opposite mistake is to replay too much. If the log was truncated to 100 and has other records
+ * there now, the old entries would overwrite them. So each entry carries a token, and is written
+ * only into a directory that has the marker file of that token. A log removes its marker file
+ * before it is truncated, and a token is never used again.
+ *
+ * The replay keeps these invariants:
+ *
+ * - Writing an entry is idempotent, so a replay may be interrupted at any point and repeated. The
+ *   entries of a torn last round are different: they go after the end of the segment, where
+ *   recovery sets them aside.
+ * - Nothing is written for a stale marker file, which belongs to another topic or another journal.
+ * - A marker file is removed only after the segments and their names are on disk. If the journal is
+ *   corrupt, the file stays until recovery has found the log complete.
+ * - The journal's files stay while any partition has a marker file, or a failed log needs them.
  */
 #include <linux/ctype.h>
 #include <linux/rbtree.h>
@@ -24,7 +44,7 @@
  * @twin: another directory whose token has the same counter, such as a copy of this one; or NULL
  * @token: the name of its marker
  * @file: the segment that was written last and is not synced yet, or NULL
- * @base: its first offset
+ * @base: the first offset of the segment in @file
  * @first: the first segment that has entries, or S64_MAX
  * @newest: the directory's last segment
  * @end: the highest offset in the token's entries and receipts
@@ -63,16 +83,16 @@ struct kbr_restore_owner {
  * struct kbr_restore - the state of a replay
  * @reader: calls back with the entries
  * @dir: the broker's directory
- * @start: the facts that the start has
+ * @start: the journal that the broker expects, and whether the last stop was clean
  * @report: gets the results, during kbr_journal_replay()
- * @owners: struct kbr_restore_owner
+ * @owners: a tree of struct kbr_restore_owner, sorted by owner
  * @unlisted: the error of the search for marker files
  * @absent: neither of the journal's files exists
  * @blind: any log may lack records, since its marker may be missing, too
  * @needed: a log has failed that the journal knows of (READ_ONCE)
  * @keeps_id: the marker files do not tell which logs need the journal (READ_ONCE)
  * @file: the journal's files; NULL: missing
- * @logs: the directories
+ * @logs: a struct kbr_restore_log for each marker file, or for the one log that is repaired
  * @tokens: the directories with a marker, indexed by the lower half of their tokens
  * @listing: the directory that is being searched for markers
  * @old: KBR_JOURNAL_ROUND_MAX bytes for comparing an entry with the segment; NULL: write without comparing
@@ -568,6 +588,15 @@ static struct kbr_restore_log *kbr_restore_find(struct kbr_restore *restore, con
 	return log;
 }
 
+/*
+ * Two sources say how far a log must reach. The receipts of a log that was its partition's only
+ * replica name their owner, so they count even if the marker file is lost. All other receipts, and
+ * the entries, count through the tokens of the directory's marker files.
+ *
+ * The end is S64_MAX, which no log reaches, if the journal cannot vouch for the log: the replay
+ * into it has failed, its marker file belongs to another journal, or the journal has a gap after
+ * the log's last entry and receipt, in which more of its records may have been.
+ */
 int kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
 		      bool marked, struct kbr_journal_verdict *verdict)
 {
