@@ -63,10 +63,10 @@
 
 /**
  * struct kbr_sync_batch - files of one flush; the worker's own
- * @files: the files
- * @errs: results
+ * @files: the files that the targets have handed in since the last flush
+ * @errs: the result of the sync for each entry of @files
  * @owners: the target of each file
- * @n: number of files
+ * @n: the number of entries in use in each of the three arrays
  * @cap: capacity of the three arrays, which share one allocation
  * @cap_max: it does not grow beyond this
  */
@@ -80,7 +80,7 @@ struct kbr_sync_batch {
 };
 
 /**
- * struct kbr_syncer - see the head of this file
+ * struct kbr_syncer - a queue of targets, and the worker that syncs them in rounds
  * @dir: the directory whose files are synced
  * @wq: one worker of its own
  * @work: the leader; delayed if nobody waits
@@ -90,7 +90,7 @@ struct kbr_sync_batch {
  * @hurry: a writer waits for a target in @queue
  * @running: the leader is awake and will look at @queue again
  * @expected: writers that the leader waits for before it starts
- * @stats: counters
+ * @stats: totals since the syncer was created, for kbr_syncer_add_stats()
  * @window: where the leader waits for writers
  * @ended: where others wait for the end of a round
  * @batch: files of the current flush
@@ -98,7 +98,7 @@ struct kbr_sync_batch {
  * @last_end: when the last round ended
  * @misses: consecutive waits that too few writers joined
  * @skip: rounds that go without a window
- * @habit: how long to wait
+ * @habit: decides between the normal window and the longer, patient one
  * @served_ns: how long rounds have taken that writers waited for (lock)
  * @serving_ns: start of the running round if writers wait for it; else -1 (lock)
  */
@@ -469,6 +469,11 @@ void kbr_syncer_flush(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 	u32 want;
 
 	spin_lock_irq(&syncer->lock);
+	/*
+	 * A running round is already counted in @begun, and a queued request needs one more.
+	 * Waiting for that number, rather than for an idle target, ends even if writers keep
+	 * requesting rounds.
+	 */
 	want = target->begun + target->queued;
 	if (target->queued)
 		kbr_syncer_kick_locked(syncer);

@@ -1,14 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Group commit: one slow sync of the disk serves every writer that waits,
- * across the partitions of a broker.
+ * Group commit: one slow sync of the disk serves every writer that waits, across the partitions of
+ * a broker. If a sync takes 5 ms and 100 writers took turns, the last of them would wait half a
+ * second.
  *
- * A log registers when somebody waits for its unsynced bytes. The syncer's
- * worker takes all registered logs, waits a moment for the writers of the
- * previous round to join (only if there was more than one), notes each log's
- * end, syncs the files together (kbr_file_sync_many()) and reports to each log
- * the offset up to which it is durable. A broker has three syncers, whose
- * rounds overlap; see struct kbr_log_env.
+ * A log registers when somebody waits for its unsynced bytes. The syncer's worker waits a moment
+ * for the writers of the previous round to join, if there was more than one. It then takes all
+ * registered logs, notes each log's end, syncs the files together (kbr_file_sync_many()) and
+ * reports the result to each log. A broker has three syncers, whose rounds overlap; see struct
+ * kbr_log_env.
+ *
+ * The danger in sharing a sync is to acknowledge a record that it did not cover. Suppose that a
+ * round notes the end 100, and offsets 100 to 109 are appended while the disk works. That round
+ * makes the log durable only up to 100, and the new records need the next one.
+ *
+ * The syncer keeps these invariants:
+ *
+ * - A target's end is noted before its files are synced, and its result is reported afterwards,
+ *   once in each round.
+ * - No request is lost. A target that is requested during its round is queued again when that round
+ *   ends. Only kbr_syncer_remove() and kbr_syncer_close() drop requests.
+ * - The error of a file is reported to the target that owns the file.
+ * - A target is in at most one round at a time, and kbr_syncer_remove() waits for that round, so
+ *   the worker never uses a target that was freed.
  */
 #ifndef _KBR_STORAGE_SYNCER_H
 #define _KBR_STORAGE_SYNCER_H
