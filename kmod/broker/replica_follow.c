@@ -1,11 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * A follower's side of replication: it appends what it fetched, or cuts its log where the
- * leader's differs; see replica.h.
+ * A follower's side of replication: it appends the batches that it has fetched, and truncates its
+ * log where the leader's differs; see replica.h.
  *
- * A follower trusts its leader no more than a client: each batch is checked, its offsets
- * must follow the log, and its leader epoch must not be above the one that was
- * fetched in (KAFKA-18723).
+ * After a change of leader, two replicas can have different records at the same offsets. Suppose
+ * that node 1 led in epoch 5 and wrote offsets up to 109, of which node 2 had fetched those up to
+ * 99. Node 2 is elected in epoch 6 and writes 100 to 119. If node 1 simply fetched from 110 on, the
+ * logs would differ at 100 to 109 forever. So its Fetch names its last epoch, 5. Node 2 answers
+ * that epoch 5 ended at 100, and node 1 truncates its log to 100.
+ *
+ * Truncating to the follower's high watermark instead would lose records, because that lags behind
+ * the leader's. A follower that knew 90 while 100 was committed would drop ten acknowledged
+ * records, and might be elected before it had fetched them again.
+ *
+ * The follower keeps these invariants:
+ *
+ * - It checks its role and the leader epoch before each append, and before it applies the leader's
+ *   answer that the logs diverge (H1).
+ * - It trusts its leader no more than a client. Each batch is checked, its offsets must follow the
+ *   log, and its leader epoch must not be above the one in which it was fetched (KAFKA-18723).
+ * - Leader epochs alone decide where a diverging log is truncated (H4). Records that may have been
+ *   acknowledged are set aside first, if the broker keeps deleted records.
+ * - The checkpoint files are lowered before the log is truncated. Otherwise recovery after a crash
+ *   would take the missing records for corruption.
+ * - It adopts the leader's high watermark only up to its own log end.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -147,7 +165,7 @@ int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
 /**
  * struct kbr_replica_cut - how to truncate a log that differs from the leader's
  * @restart: delete the whole log and restart it at @to; otherwise truncate it to @to
- * @to: offset
+ * @to: the offset at which the log ends afterwards
  */
 struct kbr_replica_cut {
 	bool restart;
