@@ -1,11 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Which followers are in sync: a leader notes with each Fetch how far a follower has
- * come, and asks the controller for another in-sync set when a follower lags behind or
- * has caught up.
+ * The leader's side of the ISR: it notes with each Fetch how far a follower has come, and asks the
+ * controller for another ISR when a follower lags behind or has caught up. replica.h has the rules
+ * for the high watermark.
+ *
+ * The controller may elect any member of the ISR, so each member must have every committed record.
+ * Suppose that node 3 has caught up with the high watermark, 100, and the leader asks for it to be
+ * added. The controller may agree long before the leader hears of it. If the leader committed up to
+ * 120 without node 3 meanwhile, and then failed, node 3 could be elected without offsets 100 to
+ * 119. So the requested ISR (kbr_replicas.wanted) holds back the high watermark from the moment at
+ * which it is chosen (H3). A follower that is to be removed holds it back until the controller has
+ * agreed.
+ *
+ * The leader keeps these invariants:
+ *
+ * - A Fetch counts as progress only if it has the current leader epoch, no older broker epoch than
+ *   the follower's last one, and a log that does not diverge from the leader's (H1, H2).
+ * - A follower may join only if it has reached both the high watermark and the start of the
+ *   leader's epoch. That is checked under the lock under which the high watermark rises.
+ * - The leader does not ask to remove a silent follower that has all records.
+ * - It asks to add or remove followers only while no earlier such request is pending.
  *
  * With replica.selector.class=...RackAwareReplicaSelector, the leader also directs a consumer to an
- * in-sync follower in the consumer's rack (KIP-392), which serves the records that it knows to be committed.
+ * in-sync follower in the consumer's rack (KIP-392), which serves the records that it knows to be
+ * committed.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -50,6 +68,11 @@ static bool kbr_replica_diverges(struct kbr_partition *part, const struct kbr_re
 			diverging->end = start;
 		return fetch->offset > diverging->end;
 	}
+	/*
+	 * Find the leader's largest epoch that is not above the follower's last one, and its end.
+	 * If it is a lower one, the follower has records of an epoch that this log lacks. If it
+	 * ends before the fetch offset, the follower has more records of that epoch than this log.
+	 */
 	kbr_log_epoch_end(&part->log, fetch->last_epoch, &diverging->epoch, &diverging->end);
 	if (diverging->epoch < fetch->last_epoch || diverging->end < fetch->offset)
 		return true;
