@@ -73,6 +73,12 @@ static bool kbr_forward_leads_alone(const struct kbr_partition *part)
 	       READ_ONCE(part->replicas->state.leader) == READ_ONCE(part->topic->broker->id);
 }
 
+/*
+ * The copies are completed from the front of the list, up to the first one that is not committed.
+ * If that one has failed here, it is resent with all that follow it, which keeps their order. The
+ * exception is a disk error on a leader that is the only in-sync replica. No other broker can take
+ * over then, so the writer gets the error.
+ */
 void kbr_forward_settle_locked(struct kbr_forward_stream *stream, struct list_head *dead)
 {
 	struct kbr_forwards *fw = stream->part->topic->broker->forwards;

@@ -2,13 +2,24 @@
 /*
  * Device writes that outlast this broker's leadership (C8 of the ABI).
  *
- * The leader keeps a copy of each batch that a device has appended, until it is committed. The
- * writer waits for a &struct kbr_forwarded, as if it had forwarded the write. If the leadership
- * ends first, the copies are forwarded, ahead of all later writes. That needs no local disk.
+ * Suppose that a program writes to a device on node 1, which appends the batch at offset 100 in
+ * leader epoch 5. Node 2 is elected before the batch is committed, and may or may not have fetched
+ * it. If the write simply failed, the program could only choose between losing the records and
+ * writing them twice.
  *
- * Each copy names its origin: the offset and the leader epoch of its append. A leader whose log
- * has the batch there waits for its commit, and answers DUPLICATE_SEQUENCE_NUMBER. Any other leader
- * appends it like a new batch. So no log has both the original and the copy.
+ * So the leader keeps a copy of each batch that a device has appended, until it is committed. The
+ * writer waits for a &struct kbr_forwarded, as if it had forwarded the write. If the leadership
+ * ends first, the copies are forwarded to the new leader. That needs no local disk.
+ *
+ * These invariants hold:
+ *
+ * - No log has both the original and the copy. Each copy names its origin, here offset 100 and
+ *   epoch 5. A leader whose log has the batch there waits for its commit, and answers
+ *   DUPLICATE_SEQUENCE_NUMBER. Any other leader appends it like a new batch.
+ * - The batches of an open file complete in their order, since the copies are forwarded ahead of
+ *   all later writes.
+ * - The memory for copies is bounded. Once they take KBR_COPIES_BYTES_MAX, a write gets no copy,
+ *   and its writer waits at the partition.
  */
 #ifndef _KBR_REMOTE_FORWARD_KEEP_H
 #define _KBR_REMOTE_FORWARD_KEEP_H
