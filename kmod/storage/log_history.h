@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The history of a tiered log: which objects in remote storage have the records that have left its
- * disk. After a rollback, a clone or an unclean election, the store can have different records for
- * the same offsets, and only the log can say which of them are its own.
+ * The history of a tiered log says which objects in remote storage have the records that have left
+ * its disk.
+ *
+ * Offsets alone cannot say that. Suppose that offsets 0 to 999 were uploaded, the broker is rolled
+ * back to a copy that ends at 500, and it then writes and uploads other records from 500 on. The
+ * store now has two versions of offsets 500 to 999, and a reader could get the abandoned one. A
+ * clone or an unclean election has the same effect. Only the log can say which objects are its own.
  *
  * The tier's service composes the history. The module keeps it in a file, and copies it to the
- * followers, without looking into it. One invariant matters: when a record leaves a replica's disk,
- * the replica has the history that names its object, and no older one is in the file.
+ * followers, without looking into it. These invariants hold:
+ *
+ * - When a record leaves a replica's disk, the replica has the history that names its object. A
+ *   follower therefore adopts the leader's history before it follows the leader's log start.
+ * - The file never has an older history than the one in use. If the disk is too full for the new
+ *   one, the file is removed and written later, since a missing history is rebuilt but an outdated
+ *   one would be believed.
+ * - The file has a checksum, and a corrupt file counts as missing.
  */
 #ifndef _KBR_STORAGE_LOG_HISTORY_H
 #define _KBR_STORAGE_LOG_HISTORY_H
