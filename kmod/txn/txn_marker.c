@@ -1,8 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The work of a transactional id. It completes changes whose records are committed, even if the client is gone. When
- * the end of a transaction is decided, it writes a marker to each partition, and repeats those that were lost. When all
- * markers are committed, the transaction is complete.
+ * The work of a transactional id. It completes the changes whose records are committed, even if the
+ * client is gone, and writes the markers that end a transaction.
+ *
+ * A decided transaction must end the same way in all its partitions. Suppose that it has written to
+ * orders-0 and orders-1, and both leaders have appended its COMMIT marker. The leader of orders-1
+ * then fails before a follower has fetched the marker. If the coordinator had already completed the
+ * transaction, it would never send that marker again. The transaction would stay open in orders-1,
+ * and read_committed consumers would stop at its first offset. So the work follows each marker
+ * until it is committed, and writes it again if it was lost.
+ *
+ * The work keeps these invariants:
+ *
+ * - No marker is written before the decision is committed in __transaction_state.
+ * - The transaction is completed only when each of its partitions is done. A partition is done when
+ *   its marker is committed, when it has a newer epoch of the producer, which shows that the
+ *   transaction has ended there, or when it does not exist.
+ * - A missing topic counts as deleted only if the broker knows all topics and is not stopping. If
+ *   the transaction knows the topic's id, a stand-in keeps the markers in case the topic is
+ *   undeleted (txn_owed.c).
+ * - The progress of the markers is only in memory. A marker whose outcome is unknown is written
+ *   again, and a new coordinator writes all of them again, so a partition may get a marker twice.
  */
 #include <linux/mm.h>
 
