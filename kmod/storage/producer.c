@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The table of idempotent producers; see producer.h. It uses no files: the
- * bytes of a snapshot are built and parsed here; log.c writes them and
- * recovery.c finds them.
+ * The table of idempotent producers; producer.h explains it. This file uses no files. It builds and
+ * parses the bytes of a snapshot, which the log writes and recovery.c finds.
  */
 #include <linux/atomic.h>
 #include <linux/kernel.h>
@@ -65,25 +64,25 @@ struct kbr_producer_batch {
  * struct kbr_producer - one producer
  * @node: in its bucket
  * @idle: in the table's list, latest append last
- * @id: producer id
+ * @id: the producer id on its batches, and the key of the hash table
  * @txn: its open transaction, or NULL
  * @owner: the last owner that kbr_producer_check_txn() has verified, 0 none; only in memory
  * @changed: kbr_txn_open.changes at the producer's last append that invalidates guards
  * @noted: kbr_txn_open.changes before the last of its batches and markers
  * @timestamp: timestamp of the producer's last batch, -1 unknown
  * @heard_ms: monotonic time of the last append or load; @timestamp cannot serve, since clients choose it
- * @epoch: its epoch
+ * @epoch: the producer epoch of its last batch or marker; -1 before the first
  * @checked_epoch: epoch after the batches checked in this append
  * @opening: number of the append that has reserved memory for a transaction of this producer
  * @ending: number of the append in which a marker ends the open transaction
  * @coordinator_epoch: of the last transaction marker, -1 none
  * @checked: append in which @checked_epoch and @checked_sequence were noted
  * @checked_sequence: last sequence after those batches
- * @count: remembered batches
+ * @count: entries of @batch in use; a new epoch resets it to 0
  * @known: appended before; false: only checked so far
  * @transactional: its last batch was part of a transaction, or a marker
  * @partial: @batch began with a snapshot's entry, so the log may have earlier batches
- * @batch: oldest first
+ * @batch: its last batches in this epoch, oldest first
  */
 struct kbr_producer {
 	struct hlist_node node;
@@ -111,7 +110,7 @@ struct kbr_producer {
 
 /**
  * struct kbr_producer_table - the producers of one log
- * @count: producers
+ * @count: producers in the table, including those that were only checked so far (READ_ONCE)
  * @bits: log2 of the buckets
  * @append: number of the append being checked
  * @opening: transactions that this append may open
@@ -121,9 +120,9 @@ struct kbr_producer {
  * @spare: preallocated transaction ranges
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
- * @bucket: hash table
+ * @bucket: the hash table, with 2^@bits chains of producers
  * @forgot: guards up to this one may be void for a producer that was forgotten
- * @factor: of its hash function; random, since clients choose their ids
+ * @factor: the multiplier of the hash function; random, since clients choose their ids
  */
 struct kbr_producer_table {
 	unsigned int count;
@@ -469,6 +468,14 @@ static int kbr_producer_reserve(struct kbr_producer_table *table, struct kbr_pro
 	return 0;
 }
 
+/*
+ * A guard detects a marker that arrives while the caller asks the coordinator. If the log has
+ * counted 41 changes, the first call returns the guard 42. A marker that invalidates guards then
+ * sets the producer's @changed to 42 or more, so the second call asks for another verification.
+ *
+ * If the producer was evicted meanwhile, its @changed is lost. The table's @forgot stands in for
+ * it. That covers all evicted producers, so it may cause a needless verification.
+ */
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
 			   u64 owner, u64 *guard)
 {
@@ -537,6 +544,11 @@ int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch
 	return err;
 }
 
+/*
+ * Forget the producers that only the failed append has added. The checks have moved their producers
+ * to the end of the idle list, so the walk begins there. kbr_producer_make_room() may have moved
+ * @skipped others among them, and the walk passes over that many before it stops.
+ */
 void kbr_producer_abort(struct kbr_producer_table *table)
 {
 	struct kbr_producer *prod, *next;

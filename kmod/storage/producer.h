@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The idempotent producers of a log: the last five batches of each, so that a
- * repeated batch is recognised and a gap is refused, its open transaction, and
+ * The idempotent producers of a log: the last five batches of each, its open transaction, and
  * Kafka's snapshot file with them.
+ *
+ * This state keeps retries from duplicating or reordering records. Suppose that a producer's batch
+ * with sequences 10 to 14 is appended at offset 100, and the response is lost. The producer sends
+ * the batch again. The table recognises it, so the log answers with offset 100 and appends nothing.
+ * If a batch with sequence 20 comes next, it is refused, because 15 to 19 are missing.
  *
  * Any writer can put any id on a batch, and only transactions are verified with a coordinator. So
  * an id that has had a transaction takes no other batches, and transactional batches and markers
@@ -10,6 +14,14 @@
  *
  * A snapshot has only the last batch of each producer. The table then knows that it lacks some of
  * the five, and log_producers.c looks for a retry's original in the log.
+ *
+ * The table keeps these invariants:
+ *
+ * - A producer's epoch and remembered batches change only after the append has succeeded. The
+ *   checks before it note their results separately, and kbr_producer_abort() discards those.
+ * - The checks reserve all memory, so that the update after a checked append cannot fail.
+ * - A producer with an open transaction is never evicted or expired. Any other may be, and
+ *   kbr_producer_check() then accepts any sequence from it.
  *
  * All functions need the log's append lock.
  */
@@ -146,8 +158,8 @@ int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size
 size_t kbr_producer_keep_before(void *buf, s64 offset);
 /**
  * struct kbr_producer_view - a producer in a snapshot
- * @id: producer id
- * @epoch: its epoch
+ * @id: the producer id on its batches
+ * @epoch: the producer epoch of its last batch or marker
  * @last_sequence: of its last record, -1 not known
  * @last_timestamp: of its last batch, -1 not known
  * @coordinator_epoch: of the marker that ended its last transaction, -1 none
