@@ -1,26 +1,40 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Log compaction, which keeps the newest record of each key. codec/clean.c filters single batches; this file
- * runs the pass over a log, and replaces the old segments by the new ones.
+ * Log compaction, which keeps the newest record of each key. codec/clean.c filters single batches;
+ * this file runs the pass over a log, and replaces the old segments by the new ones.
  *
- * A pass first reads the records that were not compacted yet and notes the newest offset of
- * each key, as far as there is memory. Then it rewrites all segments up to that offset,
- * beginning with the first, and puts small ones together. Offsets never change, so gaps remain where records
- * were. The last batch of each new segment stays, without records if need be, so that a
- * segment always ends where the next one begins: a gap between two is damage.
+ * Compaction rewrites acknowledged records, so a crash must leave either the old segments or the
+ * new one. Suppose that the segments at offsets 0 and 100 are merged into a new segment 0 that ends
+ * at 200. If the old files were removed first, a crash could lose all these records. If the new
+ * file simply took its name first, a crash could leave it overlapping the old segment 100.
  *
- * A new segment's files have the suffix ".cleaned" until they are complete and synced. The segment then
- * replaces the old ones in memory, with its files still open, and afterwards on disk:
+ * So a new segment's files have the suffix ".cleaned" until they are complete and synced. The
+ * segment then replaces the old ones in memory, with its files still open, and afterwards on disk:
  *
- *  1. The files are renamed to ".swap", the log last. From then on a start finishes what
- *     follows (dir_scan.c); before, it removes them, and the old segments are all there.
- *  2. The old files are removed, and the new ones get their names, the log first.
+ * 1. The files are renamed to ".swap", the log last. After that rename, the next start finishes the
+ *    replacement (dir_scan.c). Before it, the start removes them, and the old segments are all
+ *    there.
+ * 2. The old files are removed, and the new ones get their names, the log first.
  *
- * If these steps fail, they are retried before anything else is removed from the log. Otherwise a crash could
- * bring back records that were truncated or deleted. See kbr_clean_begin_cut() and kbr_clean_settle().
+ * A pass first reads the records that were not compacted yet and notes the newest offset of each
+ * key, as far as there is memory. Then it rewrites all segments up to that offset, beginning with
+ * the first, and merges small ones. It keeps these invariants:
  *
- * Readers that hold an old segment keep reading its files. A reader that finds the segment just before it is
- * replaced cannot open the files, and repeats its lookup.
+ * - Offsets never change, so gaps remain where records were. The last batch of each new segment
+ *   stays, without records if need be, so that a segment always ends where the next one begins. A
+ *   gap between two segments means corruption.
+ * - A pass touches neither the active segment nor anything from the last stable offset on, and it
+ *   does not note the keys of aborted transactions. So a record is never replaced by one that
+ *   read_committed consumers cannot see.
+ * - The last batch of each known producer stays, so that its sequence can be found in the log.
+ * - The journal has no valid entries for the segments of a pass, since a replay would write old
+ *   batches into the new files.
+ * - If the two steps above fail, they are retried before anything else is removed from the log.
+ *   Otherwise a crash could restore records that were truncated or deleted. See
+ *   kbr_clean_begin_cut() and kbr_clean_settle().
+ *
+ * Readers that hold an old segment keep reading its files. A reader that finds the segment just
+ * before it is replaced cannot open the files, and repeats its lookup.
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -48,7 +62,7 @@
 #define KBR_CLEANING_SWAP_BYTES	(64U << 10)
 
 /**
- * struct kbr_cleaning - a pass
+ * struct kbr_cleaning - the state of a compaction pass, which is kept between its steps
  * @rules: for the filter; mapped_end is where the pass ends
  * @map: the newest offset of each key from @dirty on
  * @txns: transactions of the log
@@ -60,7 +74,7 @@
  * @end: first offset that the pass does not touch; a segment begins there
  * @at: the current offset; in the write phase, a segment begins there
  * @seg: segment that is read, with a reference; NULL none
- * @files: its files
+ * @files: the open files of @seg, with a reference; valid only while @seg is set
  * @scan: the read position in @seg
  * @next: base of the segment behind @seg, or behind the last of @source
  * @source: the segments that are being merged, each with a reference
@@ -624,7 +638,11 @@ static int kbr_clean_filter(struct kbr_log *log, struct kbr_cleaning *c,
 	unsigned int flags = 0;
 	int err;
 
-	/* The last batch of the new segment is always kept. */
+	/*
+	 * The last batch of the new segment must stay, but which one that is depends on how much
+	 * the sources have shrunk. So at the last batch of the last source, try to add another
+	 * source. If none fits, this batch ends the new segment.
+	 */
 	if (c->reading == c->sources - 1 && c->scan.pos + batch->size == c->scan.end &&
 	    !kbr_clean_gather(log, c, (u64)c->out->seg->size + batch->size))
 		flags = KBR_CLEAN_MUST_STAY;
