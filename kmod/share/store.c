@@ -1,7 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Loads the jobs of a partition from the group's coordinator, and stores them there (groups/share/store.h). A
- * partition has at most one call in flight. Each write covers all changes since the last one that was confirmed.
+ * Loads the jobs of a partition from the group's coordinator, and stores them there
+ * (groups/share/store.h).
+ *
+ * The partition's leader delivers the jobs, but their state must outlast its leadership, and a
+ * former leader must not overwrite it. Suppose that node 2 takes over from node 1, and stores that
+ * offsets 100 to 109 are done. A delayed write from node 1 still has them as unfinished, and would
+ * have them delivered again. So each leader first claims the partition with a random token, and the
+ * coordinator refuses writes with any other token.
+ *
+ * The stored state can also be ahead of the log. If it says that everything below 120 is done, but
+ * the new leader's log has kept only the records below 110, new records at 110 to 119 would be
+ * skipped. So the state names its leader epoch, and is cut to the part that this log shares when it
+ * is loaded.
+ *
+ * A partition keeps these invariants:
+ *
+ * - It delivers nothing before its claim is answered, or after the claim's leader epoch has ended.
+ * - It has at most one call in flight, apart from a last write when the leadership ends. Writes are
+ *   numbered, so that the coordinator can refuse one that was overtaken.
+ * - Each write covers all changes since the last one that was confirmed.
+ * - If its state is dropped with changes that were not confirmed, each holder whose
+ *   acknowledgements may be among them is marked, and learns of the loss when it waits for them.
+ * - It stops delivering when its calls have had no success for KBR_SHARE_STALL_MS, or the
+ *   coordinator's disk is full, since a restart would repeat all those deliveries.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -311,6 +333,12 @@ void kbr_share_part_follow_clock(struct kbr_queue *queue, struct kbr_share_part 
 	kbr_share_part_changed(queue, sp, true);
 }
 
+/*
+ * Drop the partition's state and its claim. Changes are numbered throughout the queue, and the
+ * oldest unconfirmed one is @sent if a write is in flight, or else @dirty. A holder whose last
+ * acknowledgement has that number or a higher one may have lost it. That acknowledgement may have
+ * been for another partition, so the holder can be told of a loss that did not happen.
+ */
 void kbr_share_part_unload(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
 	u64 unstored = sp->sent ?: sp->dirty;
