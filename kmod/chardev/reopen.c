@@ -2,15 +2,27 @@
 /*
  * Moves open devices to their broker's next instance: P12 and S1 to S10 of the ABI.
  *
- * After its restart the broker is a new object with new topics. Whenever a broker starts or stops,
- * each open without a broker runs its work. That takes three steps, with the opener's credentials:
+ * After its restart the broker is a new object with new topics, so a program that has a device open
+ * would have to open it again. Moving the open file avoids that, but must not hide a loss. Suppose
+ * that a writer had reached offset 120, and the only replica has kept the records below 110. The
+ * writer then gets EIO instead of continuing as if nothing had happened.
  *
- * 1. It checks the opener's rights, and joins the group or the queue. In a cluster that waits for
- *    other brokers, which neither poll() nor a call with O_NONBLOCK could do.
- * 2. A member or a worker claims what it held at the stop. None of them goes on before the others
- *    have made their claims, or it would get their records.
- * 3. At a moment without calls, it replaces the open's pointers. It never waits for that moment, so
- *    a call that hangs in a page fault holds up only its own open.
+ * Whenever a broker starts or stops, each open without a broker runs its work. That takes three
+ * steps, with the opener's credentials:
+ *
+ * 1. It checks the opener's permissions, and joins the group or the queue. In a cluster that waits
+ *    for other brokers, which neither poll() nor a call with O_NONBLOCK could do.
+ * 2. A member or a worker claims what it held at the stop. It then waits for the claims of the
+ *    others, or it would get their records. That wait ends after about KBR_REOPEN_CLAIM_MS.
+ * 3. At a moment without calls, it replaces the open's pointers. It never waits for that moment but
+ *    tries again later, so a call that hangs in a page fault holds up only its own open.
+ *
+ * These invariants hold:
+ *
+ * - No call sees an open that is half moved.
+ * - An open never moves without a new check of its permissions, nor to a topic with fewer
+ *   partitions than before. If either check refuses it, it never moves again.
+ * - A reader that may have seen the end of the file is never moved.
  */
 #include <linux/delay.h>
 #include <linux/memcontrol.h>
@@ -226,6 +238,11 @@ static int kbr_reopen_step(struct kbr_open *open, struct kbr_topic *topic)
 		if (kbr_reopen_is_early(reopen) && (!claimed || kbr_reopen_claims_pending()))
 			return -EAGAIN;
 	}
+	/*
+	 * The counter of calls also serves as the lock. It is made negative only if no call is
+	 * running. A call that arrives during the move still adds 1, sees a negative result and
+	 * waits (kbr_open_enter()). Adding INT_MAX afterwards leaves the number of those calls.
+	 */
 	if (atomic_cmpxchg(&open->calls, 0, -INT_MAX))
 		return -EAGAIN;
 	err = kbr_reopen_move(open, topic);
