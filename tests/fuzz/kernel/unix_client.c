@@ -9,7 +9,7 @@
 
 #include "machine.h"
 
-#define PORT_UNIX_USERS	9099
+#define PORT_UNIX_USERS	9190
 
 enum fate { FATE_KEEP, FATE_HALF, FATE_CLOSE, FATE_RESET, FATE_AGAIN };
 

@@ -251,6 +251,8 @@ static const struct {
 	/* between brokers */
 	{ "DeviceGroup:@(sequence|members|partitions.grant)", "1", NULL },
 	{ "DeviceGroup:readers.comm", "cat", NULL },
+	{ "DeviceOffsets:@(partitions.grant|partitions.to)", "1", NULL },
+	{ "DeviceOffsets:guard", "4611686018427387904", "0 1 2" },
 	{ "ShareCalls:calls.call", "call", NULL },
 	{ "ShareCalls:call.queue", NULL, "q q% " GROUPS },
 	{ "GroupView:partition", "-1", NULL },
