@@ -201,6 +201,7 @@ char *kb_advice(const char *text);
 int kb_usage(const char *fmt, ...) kb_printf(1, 2);
 int kb_fail(int err, const char *hint, const char *fmt, ...) kb_printf(3, 4);
 void kb_warn(const char *fmt, ...) kb_printf(1, 2);
+void kb_warn_hint(const char *hint, const char *fmt, ...) kb_printf(2, 3);
 void kb_remark(const char *fmt, ...) kb_printf(1, 2);
 void kb_note(const char *fmt, ...) kb_printf(1, 2);
 const char *kb_errno_name(int err);

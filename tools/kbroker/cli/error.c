@@ -203,6 +203,20 @@ void kb_warn(const char *fmt, ...)
 }
 
 /**
+ * kb_warn_hint() - kb_warn() with the remedy on a line of its own
+ * @hint: the remedy, or NULL
+ * @fmt: warning
+ */
+void kb_warn_hint(const char *hint, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	report("warning", 0, hint, fmt, ap);
+	va_end(ap);
+}
+
+/**
  * kb_remark() - tell the user something that scripts and logs need, too; not with --quiet
  * @fmt: remark
  */
