@@ -63,7 +63,7 @@ download_pinned()
 		rm -f "$part"
 	done
 	kb_die "$name is missing. Put it into a directory, and set KBROKER_SOURCES to that" \
-		"directory: see Documentation/start/sources.rst"
+		"directory: see Documentation/internals/sources.rst"
 }
 
 # pinned_files ITEM DIR: puts the item's pinned files into DIR, and writes DIR/version

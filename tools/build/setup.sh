@@ -46,7 +46,7 @@
 # Kernels and their headers are unpacked into the cache rather than installed: a test must
 # not add a boot entry. The machine's apt sources are never touched. The exit status is 4
 # if this machine cannot have a kernel; check, check-all, release and all go on without it.
-# A source that is gone is an error. Documentation/start/sources.rst describes the pinned versions, and
+# A source that is gone is an error. Documentation/internals/sources.rst describes the pinned versions, and
 # the variables KBROKER_SOURCES and KBROKER_MIRRORS.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"

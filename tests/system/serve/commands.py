@@ -145,8 +145,8 @@ def main():
 
 
 def jobs():
-    """The recipe of serve.rst, as it stands there."""
-    section = (TOP / "Documentation/start/serve.rst").read_text().split("\nRun queue workers\n")[1]
+    """The recipe of serve/run.rst, as it stands there."""
+    section = (TOP / "Documentation/serve/run.rst").read_text().split("\nRun queue workers\n")[1]
     start, *commands = textwrap.dedent(re.search(r"::\n\n((?:  .*\n)+)", section)[1]).splitlines()
     write(directory("app") / "job.py", "import sys\nopen('done', 'a').write(sys.stdin.read())\n")
     with Broker(*start.rstrip("& ").split()[1:], cwd="app"):

@@ -33,7 +33,7 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 manual()
 {
 	awk -v RS= -v words="$1" '/^  / && index($0, words) { print; found = 1; exit }
-		END { if (!found) print "false" }' "$KB_TOP/Documentation/start/serve-packages.rst"
+		END { if (!found) print "false" }' "$KB_TOP/Documentation/serve/packages.rst"
 }
 
 produce() { timeout 120 kcat -b 127.0.0.1:9092 -P -t orders -p 0 <<<"$1"; }
