@@ -103,7 +103,8 @@ MIRROR	:= $(shell $(PKG_CONFIG) --exists 'rdkafka >= 2.0' gnutls && echo $(BUILD
 # kbroker-serve is the command with libslirp. tools/build/serve builds it with all that it needs.
 serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o, \
 	$(wildcard $(addprefix $(TOP)/tools/kbroker-serve/,$1 protocol/*.c)))
-SERVE_OBJ := $(call serve_objects,*.c) \
+SERVE_DIRS := base cluster commands directory files keystore machine network probes settings
+SERVE_OBJ := $(call serve_objects,*.c $(SERVE_DIRS:%=%/*.c)) \
 	$(patsubst %,$(BUILD)/daemon/tools/%.o,common/sandbox kbrokerd/net/authority)
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
@@ -172,7 +173,7 @@ $(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 serve: all $(BUILD)/kbroker-serve $(BUILD)/serve-init $(CLIENT)
 
 # keystore.c loads GnuTLS on demand, but the image gets only the libraries that are linked.
-$(BUILD)/kafka-client: $(CLIENT_OBJ) $(patsubst %,$(BUILD)/serve-obj/%.o,keystore jks) \
+$(BUILD)/kafka-client: $(CLIENT_OBJ) $(patsubst %,$(BUILD)/serve-obj/keystore/%.o,keystore jks) \
 		$(BUILD)/command.a $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) \

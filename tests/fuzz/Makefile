@@ -56,7 +56,7 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
 	$(BUILD)/tests/fuzz/tokend/token.o
-JKS_ALL	:= $(BUILD)/tools/kbroker-serve/jks.o $(BUILD)/tests/fuzz/serve/jks.o
+JKS_ALL	:= $(BUILD)/tools/kbroker-serve/keystore/jks.o $(BUILD)/tests/fuzz/serve/jks.o
 
 all: targets $(BUILD)/corpus
 targets: $(TARGETS:%=$(BUILD)/%)

@@ -9,11 +9,11 @@
 #include "cli/json.h"
 #include "common/hosts.h"
 #include "common/notify.h"
-#include "control.h"
-#include "directory.h"
 #include "kbroker.h"
-#include "listeners.h"
-#include "volume.h"
+#include "kbroker-serve/base/control.h"
+#include "kbroker-serve/directory/directory.h"
+#include "kbroker-serve/directory/volume.h"
+#include "kbroker-serve/settings/listeners.h"
 
 /* Returns the address at which a program of the host reaches a port. */
 static const char *local_address(const struct ks_addresses *at, int port)

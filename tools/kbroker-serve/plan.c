@@ -8,13 +8,13 @@
 
 #include "broker/config_listeners.h"
 #include "common/file.h"
-#include "control.h"
-#include "directory.h"
 #include "kbroker.h"
-#include "listeners.h"
-#include "memory.h"
+#include "kbroker-serve/base/control.h"
+#include "kbroker-serve/directory/directory.h"
+#include "kbroker-serve/files/shares.h"
+#include "kbroker-serve/machine/memory.h"
+#include "kbroker-serve/settings/listeners.h"
 #include "remote.h"
-#include "shares.h"
 
 #define MIB		(1LL << 20)
 #define DISK_MIN	(256 * MIB)

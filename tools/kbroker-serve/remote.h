@@ -3,7 +3,7 @@
 #ifndef KBROKER_SERVE_REMOTE_H
 #define KBROKER_SERVE_REMOTE_H
 
-#include "disk.h"
+#include "kbroker-serve/directory/disk.h"
 
 /** ks_remote_read() - check the options after --config has been read; S3 implies --outbound */
 int ks_remote_read(struct ks_plan *plan);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Java's keystores. Each part lies within the store, and a key fits into the room that it gets. */
 #include "tests/fuzz/fuzz.h"
-#include "tools/kbroker-serve/jks.h"
+#include "tools/kbroker-serve/keystore/jks.h"
 
 /* The corpus has this password. */
 #define PASSWORD "changeit"

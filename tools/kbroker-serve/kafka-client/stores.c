@@ -8,7 +8,7 @@
 #include "client.h"
 #include "common/file.h"
 #include "common/text.h"
-#include "kbroker-serve/keystore.h"
+#include "kbroker-serve/keystore/keystore.h"
 #include "kbroker.h"
 
 #define BUNDLE		"/etc/ssl/certs/ca-certificates.crt"

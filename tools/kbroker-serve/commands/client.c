@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The host's side of a session: "kbroker serve exec", "status", "advertise", and client.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "client.h"
+#include "kbroker.h"
+#include "kbroker-serve/base/process.h"
+#include "kbroker-serve/directory/directory.h"
+#include "kbroker-serve/files/keys.h"
+#include "kbroker-serve/machine/boot_files.h"
+#include "kbroker-serve/settings/listeners.h"
+#include "serve/program.h"
+
+/* The status of "exec" if it could not run the command to its end, as with timeout and Docker */
+#define EXEC_FAILED	125
+#define STATUS_WAIT_MS	20000
+/* An emulated cluster takes longer than that to start. */
+#define QEMU_WAIT_MS	120000
+
+enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
+
+static int signal_pipe[2] = { -1, -1 };
+static struct termios saved_modes;
+static bool has_terminal, is_raw, passes_input, follows_output;
+
+static void restore_terminal(void)
+{
+	if (is_raw)
+		tcsetattr(STDIN_FILENO, TCSADRAIN, &saved_modes);
+}
+
+/* The command gets the first signal. The second one ends this process, and hangs the command up. */
+static void on_signal(int number)
+{
+	static volatile sig_atomic_t count;
+	int err = errno;
+
+	if ((number != SIGWINCH && count++) || write(signal_pipe[1], &(char){ number }, 1) < 0) {
+		restore_terminal();
+		_exit(128 + number);
+	}
+	errno = err;
+}
+
+/* Until the command runs, Ctrl-C simply ends this process. */
+static void take_over(void)
+{
+	static const int passed[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
+	struct termios modes = saved_modes;
+
+	if (signal_pipe[0] >= 0 || pipe2(signal_pipe, O_CLOEXEC))
+		return;
+	cfmakeraw(&modes);
+	is_raw = has_terminal && passes_input && !tcsetattr(STDIN_FILENO, TCSADRAIN, &modes);
+	for (size_t i = 0; i < ARRAY_SIZE(passed); i++)
+		if (signal(passed[i], on_signal) == SIG_IGN)
+			signal(passed[i], SIG_IGN);
+}
+
+static void send_window(int fd)
+{
+	struct winsize size = { 0 };
+
+	ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+	ks_send(fd, KS_WINDOW, &size, sizeof(size));
+}
+
+static void pass_signal(int fd)
+{
+	char number;
+
+	if (read(signal_pipe[0], &number, 1) != 1)
+		return;
+	if (number == SIGWINCH)
+		send_window(fd);
+	else
+		ks_send(fd, KS_SIGNAL, &number, 1);
+}
+
+/* An input that fails must not look complete to the command. */
+static int pass_input(int fd, bool *wants_input)
+{
+	char data[KS_INPUT_MAX];
+	ssize_t n = passes_input ? read(STDIN_FILENO, data, sizeof(data)) : 0;
+
+	if (n < 0 && errno == EAGAIN)
+		return GOES_ON;
+	/* nohup gives an input that is open only for writing. */
+	if (n < 0 && errno != EBADF) {
+		kb_fail(errno, NULL, "cannot read standard input: %s", strerror(errno));
+		return EXEC_FAILED;
+	}
+	*wants_input = false;
+	ks_send(fd, KS_INPUT, data, n < 0 ? 0 : n);
+	return GOES_ON;
+}
+
+static int pass_output(const struct ks_frame *frame)
+{
+	if (ks_write_all(frame->kind == KS_OUTPUT ? STDOUT_FILENO : STDERR_FILENO, frame->body,
+			 frame->len))
+		return GOES_ON;
+	if (errno == EPIPE)
+		return 128 + SIGPIPE;
+	kb_fail(errno, NULL, "cannot write the output: %s", strerror(errno));
+	return EXEC_FAILED;
+}
+
+static int take_frame(int fd, bool *wants_input)
+{
+	struct ks_frame frame;
+	int status = GOES_ON;
+
+	if (!ks_receive(fd, &frame))
+		return LOST;
+	if (frame.kind == KS_MORE)
+		*wants_input = true;
+	else if (frame.kind == KS_KEY_REFUSED)
+		ks_keys_refused();
+	else if (frame.kind == KS_EXIT)
+		status = (uint8_t)frame.body[0];
+	else if (frame.kind == KS_OUTPUT || frame.kind == KS_ERRORS)
+		status = pass_output(&frame);
+	free(frame.body);
+	return status;
+}
+
+static void pass_keys(int fd)
+{
+	struct ks_frame frame;
+
+	if (!ks_keys_receive(&frame))
+		return;
+	ks_send(fd, frame.kind, frame.body, frame.len);
+	free(frame.body);
+}
+
+static int conclude(int status, int failed)
+{
+	if (status == LOST)
+		kb_fail(ECONNRESET, NULL, "the broker has stopped");
+	if (status == SILENT)
+		kb_fail(ETIMEDOUT, NULL, "the broker is still starting, or does not answer");
+	return status < 0 ? failed : status;
+}
+
+/* Returns the command's status, or @failed (reported). */
+static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
+{
+	int status = ks_send(fd, request->kind, request->body, request->len) ? GOES_ON : LOST;
+	bool wants_input = false;
+
+	while (status == GOES_ON) {
+		struct pollfd fds[] = {
+			{ fd, POLLIN }, { wants_input ? STDIN_FILENO : -1, POLLIN },
+			{ signal_pipe[0], POLLIN }, { follows_output ? STDOUT_FILENO : -1 },
+			{ ks_keys_fd(), POLLIN },
+		};
+
+		if (!poll(fds, ARRAY_SIZE(fds), timeout_ms))
+			status = SILENT;
+		if (fds[2].revents)
+			pass_signal(fd);
+		if (fds[4].revents)
+			pass_keys(fd);
+		if (fds[0].revents)
+			status = take_frame(fd, &wants_input);
+		if (wants_input)
+			take_over();
+		if ((fds[1].revents || (wants_input && !passes_input)) && status == GOES_ON)
+			status = pass_input(fd, &wants_input);
+		/* The command learns of it by the signal, and ends in good order. */
+		if (fds[3].revents && signal_pipe[0] >= 0) {
+			follows_output = false;
+			ks_send(fd, KS_SIGNAL, &(char){ SIGTERM }, 1);
+		}
+	}
+	restore_terminal();
+	return conclude(status, failed);
+}
+
+/* The options before another object's command are those of "exec". */
+static const struct kb_cmd *use_own_options(void)
+{
+	const struct kb_cmd *was = kb.cmd;
+	static struct kb_cmd own;
+
+	if (kb.object->cmds != kb_cmds_serve) {
+		own = (struct kb_cmd){ was->name, .opts = kb_serve_exec_opts };
+		kb.cmd = &own;
+	}
+	return was;
+}
+
+static int connect_to_broker(void)
+{
+	const struct kb_cmd *was = use_own_options();
+	int fd;
+
+	ks_fill_standard_descriptors();
+	signal(SIGPIPE, SIG_IGN);
+	fd = ks_directory_connect();
+	kb.cmd = was;
+	return fd;
+}
+
+bool ks_client_has_broker(void)
+{
+	const struct kb_cmd *was = use_own_options();
+	bool found = ks_directory_has_broker();
+
+	kb.cmd = was;
+	return found;
+}
+
+static void add_variable(struct ks_frame *frame, const char *text)
+{
+	if (strchr(text, '='))
+		ks_word(frame, "%s", text);
+	else if (getenv(text))
+		ks_word(frame, "%s=%s", text, getenv(text));
+}
+
+static void send_variables(int fd, struct ks_frame *frame)
+{
+	static const char *const usual[] = { "TERM", "NO_COLOR", "PATH", "HOME" };
+	const struct kb_cmd *was = use_own_options();
+	const char *text;
+
+	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
+		add_variable(frame, usual[i]);
+	for (size_t i = 0; (text = kb_opt_nth("env", i)); i++)
+		add_variable(frame, text);
+	kb.cmd = was;
+	ks_send(fd, KS_VARIABLES, frame->body, frame->len);
+}
+
+/* A job in the background would be stopped by its first use of the terminal. */
+static bool is_in_background(void)
+{
+	pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+	return foreground > 0 && foreground != getpgrp();
+}
+
+/* A command that reads nothing leaves the input to the next one, also what is typed ahead. */
+static void use_terminal(int fd, const struct ks_command *command)
+{
+	bool reads = command->reads_input || command->reads_keys;
+
+	if (is_in_background())
+		dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+	has_terminal = kb.out_tty && kb.err_tty &&
+		       (!reads || !tcgetattr(STDIN_FILENO, &saved_modes));
+	passes_input = command->reads_input || (reads && has_terminal);
+	if (has_terminal)
+		send_window(fd);
+}
+
+int ks_client_run(struct ks_command *command)
+{
+	struct ks_frame request = { KS_EXEC };
+	int fd = connect_to_broker();
+
+	if (fd < 0)
+		return command->failed;
+	ks_word(&request, "%s", getcwd(NULL, 0) ?: "/");
+	for (char **word = command->argv; *word; word++)
+		ks_word(&request, "%s", *word);
+	send_variables(fd, &command->variables);
+	if (command->authorities.body)
+		ks_send(fd, KS_FILE, command->authorities.body, command->authorities.len);
+	if (command->settings.body)
+		ks_send(fd, KS_FILE, command->settings.body, command->settings.len);
+	use_terminal(fd, command);
+	follows_output = command->follows_output;
+	return converse(fd, &request, -1, command->failed);
+}
+
+int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text)
+{
+	struct pollfd broker = { connect_to_broker(), POLLIN };
+	struct ks_frame frame;
+	int status = GOES_ON;
+	char *longer;
+
+	*text = kb_strdup("");
+	if (broker.fd < 0)
+		return -1;
+	ks_send(broker.fd, request->kind, request->body, request->len);
+	while (status == GOES_ON) {
+		if (!poll(&broker, 1, timeout_ms)) {
+			status = SILENT;
+		} else if (!ks_receive(broker.fd, &frame)) {
+			status = LOST;
+		} else {
+			if (frame.kind == KS_EXIT)
+				status = (uint8_t)frame.body[0];
+			longer = kb_asprintf("%s%s", *text,
+					     frame.kind == KS_OUTPUT ? frame.body : "");
+			free(frame.body);
+			free(*text);
+			*text = longer;
+		}
+	}
+	close(broker.fd);
+	return conclude(status, -1);
+}
+
+/* Returns the program's status and *@text with its output, or -1 (reported). */
+static int capture(const char *program, const char *path, char **text)
+{
+	struct ks_frame request = { KS_EXEC };
+	int status;
+
+	ks_word(&request, "/");
+	ks_word(&request, "%s", program);
+	ks_word(&request, "%s", path);
+	status = ks_client_collect(&request, -1, text);
+	free(request.body);
+	return status;
+}
+
+char *ks_client_read(const char *path)
+{
+	char *text;
+	int status = capture("cat", path, &text);
+
+	if (status > 0)
+		kb_fail(EIO, NULL, "cannot read %s inside", path);
+	return status ? NULL : text;
+}
+
+int ks_client_finds(const char *path)
+{
+	char *text;
+	int status = capture("ls", path, &text);
+
+	free(text);
+	return status < 0 ? -1 : !status;
+}
+
+int kb_serve_exec(int argc, char **argv)
+{
+	struct ks_command command = { argv, .reads_input = true, .failed = EXEC_FAILED };
+
+	return ks_client_run(&command);
+}
+
+int ks_ask(const struct ks_frame *request, int timeout_ms)
+{
+	int fd = connect_to_broker();
+
+	return fd < 0 ? KB_REFUSED : converse(fd, request, timeout_ms, KB_REFUSED);
+}
+
+int kb_serve_status(int argc, char **argv)
+{
+	struct ks_frame request = { kb_opt_has("check") ? KS_CHECK : KS_STATUS };
+	struct ks_boot_files files;
+	bool has_qemu;
+
+	ks_word(&request, "%s", kb.json ? "status-json" : kb.quiet ? "" : "status");
+	ks_fill_standard_descriptors();
+	has_qemu = ks_boot_files_open(&files) && files.arch;
+	return ks_ask(&request, has_qemu ? QEMU_WAIT_MS : STATUS_WAIT_MS);
+}
+
+int kb_serve_advertise(int argc, char **argv)
+{
+	struct ks_frame request = { KS_ADVERTISE };
+	char host[KBROKER_HOST_MAX + 1], address[KBROKER_HOST_MAX + 16];
+	uint16_t port;
+
+	for (int i = 0; i < argc; i++) {
+		if (ks_advertised_parse(argv[i], host, &port))
+			return KB_USAGE;
+		if (!port)
+			return kb_usage("cannot advertise '%s': it has no port", argv[i]);
+		ks_word(&request, "%s", kb_host_port(address, sizeof(address), host, port));
+	}
+	return ks_ask(&request, -1);
+}

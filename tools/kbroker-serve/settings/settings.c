@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The precedence of options, the file and variables; see settings.h. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/config_listeners.h"
+#include "cluster.h"
+#include "common/text.h"
+#include "images.h"
+#include "kbroker.h"
+#include "kbroker-serve/base/control.h"
+#include "kernel/configs.h"
+#include "security.h"
+#include "settings.h"
+#include "stores.h"
+#include "users.h"
+#include "variables.h"
+
+#define ID_LEN		22
+#define ID_CHARACTERS	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
+#define NO_RACK		"a rack's name has 1 to 63 bytes, and no control characters or placeholders"
+#define ONLY_CLUSTERS	"only a node of --cluster has a rack"
+/* The defaults of these configs could lose records that the user wants to keep. */
+#define KEEP_RECORDS	"*retention* log.cleanup.policy log.cleaner.enable *.compaction.lag.ms " \
+			"min.insync.replicas remote.*"
+
+static const struct kb_property *find(const struct kb_server_file *file, const char *name)
+{
+	return kb_properties_find(&file->props, name);
+}
+
+static bool is_variable(const struct kb_property *prop)
+{
+	return prop->origin && strcmp(prop->origin, KS_BY_OPTION);
+}
+
+static bool gather(const struct kb_property *prop)
+{
+	if (is_variable(prop))
+		ks_variables_unused(prop->origin);
+	return is_variable(prop);
+}
+
+/* A config stays an option, whose value may have a unit. So does a typo, which fails the start. */
+static int take_option(struct kb_server_file *file, char *value)
+{
+	const char *name = strsep(&value, "=");
+
+	if (!strcmp(name, "listeners") || !strcmp(name, "advertised.listeners"))
+		return kb_usage("outside a file, use --listener and --advertised-listener");
+	if (kb_file_is_kafkas(name))
+		kb_server_file_add(file, name, value, KS_BY_OPTION);
+	else if (!strcmp(name, "super.users"))
+		kb_opt_set("config",
+			   kb_asprintf("%s=%s", name, ks_security_super_users(value, false)));
+	else
+		kb_opt_set("config", kb_asprintf("%s=%s", name, kb_file_fit(name, value)));
+	return KB_OK;
+}
+
+static bool is_same(const char *a, const char *b)
+{
+	if (ks_matches_any("node.id broker.id", a) && ks_matches_any("node.id broker.id", b))
+		return true;
+	return !strcasecmp(a, b) || kb_config_is_finer(a, b) || kb_config_is_finer(b, a);
+}
+
+/* Returns the value that an option or the file has for the setting @name, or NULL. */
+static const char *overriding(const struct kb_server_file *file, const char *name)
+{
+	const char *value = NULL, *text;
+
+	for (size_t i = 0; i < file->props.count; i++)
+		if (!is_variable(&file->props.list[i]) && is_same(file->props.list[i].name, name))
+			value = file->props.list[i].value;
+	text = kb_config_given(kb_file_token_config(name) ?: name);
+	if (text)
+		return strchr(text, '=') + 1;
+	if (!strcmp(name, "advertised.listeners") && kb_opt_has("advertised-listener"))
+		return kb_opt_get("advertised-listener");
+	if (strstr(name, "ssl.client.auth") && kb_opt_has("client-auth"))
+		return kb_opt_get("client-auth");
+	if (strstr(name, "sasl.enabled.mechanisms") && kb_opt_has("sasl-mechanism"))
+		return kb_opt_get("sasl-mechanism");
+	return value;
+}
+
+static bool is_of_addresses(const char *name)
+{
+	return !strcmp(name, "listeners") || !strcmp(name, "advertised.listeners") ||
+	       !strcmp(name, "listener.security.protocol.map") ||
+	       !strcmp(name, "controller.listener.names");
+}
+
+/* Returns whether the broker can start without the setting @name if its variable is invalid. */
+static bool is_dispensable(const char *name)
+{
+	return !ks_security_is_about(name) && !ks_matches_any(KEEP_RECORDS, name);
+}
+
+/* The module checks the ranges, so guest/configs.c leaves out further variables. */
+static bool is_invalid(const struct kb_property *prop)
+{
+	if (ks_matches_any("node.id broker.id", prop->name))
+		return prop->value[strspn(prop->value, "0123456789")] && strcmp(prop->value, "-1");
+	return kb_file_is_config(prop->name) &&
+	       (!kb_file_has_type(prop->name, prop->value) || kb_file_has_placeholder(prop->value));
+}
+
+static void take_variable(struct ks_settings *settings, const struct kb_property *prop, bool listen)
+{
+	const char *config = kb_file_token_config(prop->name) ?: prop->name;
+	const char *other = overriding(&settings->file, prop->name);
+
+	if (!listen && is_of_addresses(prop->name)) {
+		ks_variables_unused(prop->origin);
+	} else if (is_dispensable(config) && is_invalid(prop)) {
+		kb_remark("%s: '%s' is not a valid value of %s", prop->origin, prop->value, config);
+		ks_variables_unused(prop->origin);
+	} else if (!other) {
+		kb_server_file_add(&settings->file, prop->name, prop->value, prop->origin);
+		if (kb_file_is_config(config)) {
+			ks_control_set("variable", "%s", config);
+			ks_control_set("variable-origin", "%s", prop->origin);
+			if (is_dispensable(config))
+				ks_control_set("dispensable", "%s", config);
+		}
+	} else if (strcasecmp(other, prop->value)) {
+		if (ks_security_is_about(prop->name))
+			kb_warn("%s is about security, but an option or the file overrides it",
+				prop->origin);
+		ks_variables_unused(prop->origin);
+	}
+}
+
+static int take_variables(struct ks_settings *settings)
+{
+	bool listen = !kb_opt_has("listener") && !find(&settings->file, "listeners");
+	const struct kb_property *listeners;
+	struct kb_server_file all = { 0 };
+	int ret = ks_variables_read(settings->plan, &all);
+
+	if (ret != KB_OK || !all.props.count)
+		return ret;
+	ret = ks_images_translate(&all, settings->bind, settings->plan->cluster.host);
+	if (ret != KB_OK)
+		return ret;
+	listeners = find(&all, "listeners");
+	settings->has_variable_listeners = listeners && listen;
+	if (listeners && !listen) {
+		settings->replaced = listeners->origin;
+		settings->asked = ks_security_of_listeners(&all);
+	}
+	for (size_t i = 0; i < all.props.count; i++)
+		take_variable(settings, &all.props.list[i], listen);
+	return KB_OK;
+}
+
+static void mend_super_users(struct kb_server_file *file)
+{
+	const struct kb_property *prop = find(file, "super.users");
+
+	if (prop && !kb_config_given(prop->name))
+		file->props.list[prop - file->props.list].value =
+			ks_security_super_users(prop->value, true);
+}
+
+/* The image chooses the data directory by this setting, before the launcher runs. */
+static void drop_log_dirs(struct ks_settings *settings, const char *name)
+{
+	const char *data = kb_full_path(settings->plan->data ?: "/"), *rest;
+	struct kb_server_file *file = &settings->file;
+	const struct kb_property *prop;
+	char *dir;
+	size_t len;
+
+	while ((prop = find(file, name))) {
+		dir = kb_file_item(prop->value, &rest) ?: "";
+		for (len = strlen(dir); len && dir[len - 1] == '/'; len--)
+			;
+		if (!len || strncmp(data, dir, len) || !strchr("/", data[len]))
+			kb_file_ignore(file, prop, "--data decides that");
+		kb_properties_remove(&file->props, prop);
+	}
+}
+
+/* The parser reads the id again, and reports a line that has no effect. */
+static int take_id(struct ks_settings *settings)
+{
+	struct kb_server_file *file = &settings->file;
+	const struct kb_property *prop = find(file, "node.id") ?: find(file, "broker.id");
+	struct ks_plan *plan = settings->plan;
+
+	if (!prop || !strcmp(prop->value, "-1"))
+		return KB_OK;
+	if (plan->nodes > 1) {
+		kb_file_ignore(file, prop, "the nodes of --nodes have the ids from 1 on");
+		return KB_OK;
+	}
+	kb_file_where(file, prop->line);
+	if (kb_arg_s64(prop->name, prop->value, 0, INT32_MAX, &plan->node_id))
+		return KB_USAGE;
+	kb_file_where(file, 0);
+	ks_control_set("config-id", "%" PRId64, plan->node_id);
+	return KB_OK;
+}
+
+/* Kafka's tools also take an id whose last character has spare bits, or that is padded. */
+static void take_cluster_id(struct kb_server_file *file)
+{
+	const struct kb_property *prop = find(file, "cluster.id");
+	const char *id = kt_trim_end(kt_trim(kb_strdup(prop ? prop->value : ""), KT_SPACES), "=");
+	const char *label = prop && is_variable(prop) ? prop->origin : "cluster.id";
+
+	if (strlen(id) == ID_LEN && strspn(id, ID_CHARACTERS) == ID_LEN) {
+		ks_control_set("wanted-cluster-id", "%s", id);
+		ks_control_set("wanted-cluster-id-origin", "%s", label);
+	} else if (prop) {
+		kb_remark("%s has no effect: '%s' is not an id of %d letters, digits, '_' and '-'",
+			  label, prop->value, ID_LEN);
+	}
+	while ((prop = find(file, "cluster.id")))
+		kb_properties_remove(&file->props, prop);
+}
+
+/* Brokers with ZooKeeper do not list each other, so no setting shows whether there are others. */
+static void warn_of_zookeeper(const struct kb_server_file *file)
+{
+	const struct kb_property *prop = find(file, "zookeeper.connect");
+
+	if (prop && *prop->value)
+		kb_warn("THIS BROKER RUNS ALONE: %s is set, but kbroker does not use ZooKeeper\n"
+			"  %s of that ZooKeeper, and its topics have one replica\n"
+			"  to form a cluster, give each broker %s",
+			is_variable(prop) ? prop->origin : prop->name,
+			"it shares no topics, records or groups with other brokers",
+			"KBROKER_SERVE_CLUSTER, KBROKER_SERVE_JOIN and KBROKER_CLUSTER_TOKEN");
+}
+
+/* A file that describes no cluster of several voters has always given a single broker. */
+static int take_quorum(struct ks_settings *settings)
+{
+	struct kb_server_file *file = &settings->file;
+	const struct kb_property *roles = find(file, "process.roles");
+	const struct kb_property *voters = find(file, "controller.quorum.voters") ?:
+					   find(file, "controller.quorum.bootstrap.servers");
+	const struct kb_property *first = voters ?: roles;
+	struct ks_plan *plan = settings->plan;
+	int ret = KB_OK;
+
+	if (plan->nodes > 1)
+		return KB_OK;
+	if (first && (first->origin || (voters && strchr(voters->value, ',')))) {
+		kb_file_where(file, (roles ?: first)->line);
+		ret = ks_cluster_check_roles(plan, voters ? voters->value : NULL,
+					     roles ? roles->value : NULL);
+		kb_file_where(file, first->line);
+		ret = ret ?: ks_cluster_take_voters(plan, voters ? voters->value : NULL);
+		kb_file_where(file, 0);
+	}
+	if (ret != KB_OK)
+		return ret;
+	if (!plan->cluster.host) {
+		warn_of_zookeeper(file);
+		return KB_OK;
+	}
+	plan->cluster.tls |= ks_security_encrypts_copies(file);
+	if (voters)
+		kb_properties_remove(&file->props, voters);
+	if (roles)
+		kb_properties_remove(&file->props, find(file, "process.roles"));
+	return KB_OK;
+}
+
+/* Returns the rack's name without the spaces around it, or NULL if it is not valid. */
+static const char *rack_in(const char *text)
+{
+	const char *name = kt_trim(kb_strdup(text), KT_SPACES);
+
+	_Static_assert(KBROKER_RACK_MAX == 63, "NO_RACK has this number");
+	for (const char *at = name; *at; at++)
+		if (iscntrl((unsigned char)*at))
+			return NULL;
+	return *name && strlen(name) <= KBROKER_RACK_MAX && !kb_file_has_placeholder(name) ?
+	       name : NULL;
+}
+
+/* Only the option is refused, because a start used to ignore the setting whatever its value. */
+static int take_rack(struct ks_settings *settings)
+{
+	const char *given = settings->rack, *rack = rack_in(given ?: ""), *why;
+	bool is_member = settings->plan->cluster.host;
+	struct kb_server_file *file = &settings->file;
+	const struct kb_property *prop;
+
+	if (given && !rack && strcmp(settings->rack_origin, KS_RACK_VARIABLE))
+		return kb_usage("--rack: " NO_RACK);
+	if (given && !is_member)
+		kb_remark("%s has no effect: " ONLY_CLUSTERS, settings->rack_origin);
+	else if (given && !rack)
+		kb_warn("%s has no effect: " NO_RACK, settings->rack_origin);
+	/* The last one comes first, and it is the one that counts. */
+	while ((prop = find(file, "broker.rack"))) {
+		why = !is_member ? ONLY_CLUSTERS : rack ? "the rack is set again" : NULL;
+		if (why)
+			kb_file_ignore(file, prop, why);
+		else if (rack_in(prop->value))
+			rack = rack_in(prop->value);
+		else
+			kb_warn("%s has no effect: " NO_RACK,
+				is_variable(prop) ? prop->origin : prop->name);
+		kb_properties_remove(&file->props, prop);
+	}
+	if (rack && is_member)
+		ks_control_set("rack", "%s", rack);
+	return KB_OK;
+}
+
+int ks_settings_read(struct ks_settings *settings, char **configs)
+{
+	struct kb_server_file *file = &settings->file;
+	int ret = kb_server_file_open(file, NULL);
+
+	file->gather = gather;
+	file->store_flaw = ks_stores_flaw;
+	for (; ret == KB_OK && *configs; configs++)
+		ret = take_option(file, *configs);
+	ret = ret ?: take_variables(settings) ?: ks_security_check(file) ?:
+	      ks_users_take(file, settings->users);
+	if (ret != KB_OK)
+		return ret;
+	ks_stores_take_passwords(file);
+	mend_super_users(file);
+	take_cluster_id(file);
+	drop_log_dirs(settings, "log.dirs");
+	drop_log_dirs(settings, "log.dir");
+	return take_id(settings) ?: take_quorum(settings) ?: take_rack(settings) ?:
+	       kb_server_file_apply(file);
+}
+
+int ks_settings_finish(struct ks_settings *settings, const struct kb_listeners *listeners)
+{
+	if (settings->replaced &&
+	    ks_security_compare(settings->replaced, settings->asked, listeners))
+		return KB_REFUSED;
+	ks_security_remark_plain(&settings->file, listeners);
+	if (kb.quiet)
+		ks_control_set("quiet", "1");
+	return KB_OK;
+}
+
+void ks_settings_report(struct ks_settings *settings)
+{
+	ks_stores_report(&settings->file);
+	ks_variables_report();
+}

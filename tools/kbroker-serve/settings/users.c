@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Reads users and passwords; see users.h. No message quotes a text that may have a password. */
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "broker/config_listeners.h"
+#include "clients/password.h"
+#include "common/file.h"
+#include "common/text.h"
+#include "host/serve_socket.h"
+#include "kbroker.h"
+#include "kbroker-serve/base/control.h"
+#include "security.h"
+#include "users.h"
+#include "variables.h"
+
+#define FILE_MAX	(1 << 20)
+#define JAAS_OPTION	"-Djava.security.auth.login.config="
+#define USER		"user_"
+#define MARKS		"{};="
+
+static struct kb_server_file users;
+
+/* The text that is being read is a line of the configuration file. */
+static bool is_in_file;
+
+/* A file's line may be meant for Kafka alone, so its flaws do not stop the start. */
+static int reject(const char *user, const char *why)
+{
+	if (!is_in_file)
+		return kb_fail(EINVAL, NULL, "cannot create %s: %s", user, why);
+	kb_warn("cannot create %s: %s", user, why);
+	return KB_OK;
+}
+
+static int add_user(const char *name, const char *password)
+{
+	const struct kb_property *twin = kb_properties_find(&users.props, name);
+	const char *user = kb_asprintf("user %s", name);
+
+	if (!kbr_scram_is_name(name, strlen(name)))
+		return reject("a user", "its name is empty, too long or not printable");
+	if (!*password || strlen(password) > KB_PASSWORD_MAX || strpbrk(password, "\r\n"))
+		return reject(user, "its password is empty, too long or has several lines");
+	/* Every reader of the template would know the password. */
+	if (ks_matches_any("${*} {{*}}", password))
+		return reject(user, "its password is a placeholder; write the value itself");
+	if (twin && strcmp(twin->value, password))
+		return reject(user, "it has another password already, and all listeners share one");
+	if (!twin)
+		kb_server_file_add(&users, name, password, "");
+	return KB_OK;
+}
+
+/* Returns NULL with errno if the file cannot be read. */
+static char *read_text(const char *path)
+{
+	size_t size;
+	char *raw = kt_file_read(path, FILE_MAX, &size);
+	char *text = raw ? kb_to_utf8(raw, &size) : NULL;
+
+	if (!text)
+		return NULL;
+	free(raw);
+	text[size] = '\0';
+	return text;
+}
+
+/* ---- --users ---- */
+
+/* In a Secret of Kubernetes, each file is a link into the directory "..data". */
+static int read_user_file(const char *dir, const char *name)
+{
+	const char *path = kb_asprintf("%s/%s", dir, name);
+	char *raw, *text;
+	struct stat st;
+	size_t size;
+
+	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
+		kb_remark("--users: %s is skipped, because it is not a file", path);
+		return KB_OK;
+	}
+	raw = kt_file_read(path, FILE_MAX, &size);
+	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	if (!text)
+		return kb_fail(errno, NULL, "--users: cannot read %s: %s", path, strerror(errno));
+	explicit_bzero(raw, strlen(raw));
+	free(raw);
+	if (memchr(text, '\0', size))
+		return kb_fail(EINVAL, "save it as UTF-8", "--users: %s has a NUL byte", path);
+	text[size] = '\0';
+	ks_control_set("user-with-file", "%s", name);
+	return add_user(name, kt_trim_end(text, "\r\n"));
+}
+
+static int is_visible(const struct dirent *entry)
+{
+	return entry->d_name[0] != '.';
+}
+
+static int read_directory(const char *dir)
+{
+	struct dirent **entries;
+	int count = scandir(dir, &entries, is_visible, alphasort), ret = KB_OK;
+
+	if (count < 0)
+		return kb_fail(errno, NULL, "--users: cannot read the directory %s: %s", dir,
+			       strerror(errno));
+	for (int i = 0; i < count; i++) {
+		ret = ret ?: read_user_file(dir, kb_strdup(entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
+	if (ret == KB_OK && !users.props.count)
+		kb_warn("--users: %s has no file, so it gives no user", dir);
+	return ret;
+}
+
+/* ---- JAAS ---- */
+
+static const char *skip_comments(const char *at)
+{
+	for (;;) {
+		at += strspn(at, " \t\r\n\\");
+		if (!strncmp(at, "//", 2) || *at == '#')
+			at += strcspn(at, "\r\n");
+		else if (!strncmp(at, "/*", 2))
+			at = strstr(at + 2, "*/") ? strstr(at + 2, "*/") + 2 : strchr(at, '\0');
+		else
+			return at;
+	}
+}
+
+/* Returns the next word or string, or "" for a mark, which *@mark gets. NULL ends the text. */
+static char *next_token(const char **text, char *mark)
+{
+	const char *at = skip_comments(*text);
+	char *token = kb_strdup(at), *to = token, quote = *at;
+
+	*mark = '\0';
+	if (!*at)
+		return NULL;
+	if (strchr(MARKS, *at)) {
+		*mark = *at++;
+	} else if (quote == '"' || quote == '\'') {
+		for (at++; *at && *at != quote; at++) {
+			at += at[0] == '\\' && at[1];
+			*to++ = *at;
+		}
+		*mark = *at ? '\0' : quote;
+		at += !!*at;
+	} else {
+		while (*at && !isspace((unsigned char)*at) && !strchr(MARKS, *at))
+			*to++ = *at++;
+	}
+	*to = '\0';
+	*text = at;
+	return kb_realloc(token, to - token + 1);
+}
+
+/* A file may also have sections for clients and for ZooKeeper, whose users are not the broker's. */
+static bool is_brokers(const struct kb_server_file *file, const char *section)
+{
+	return ks_matches_any("KafkaServer *.KafkaServer", section) &&
+	       !ks_security_is_controllers(file, kb_asprintf("listener.name.%s", section));
+}
+
+/* Reads the value of the option @key, which follows its "=". */
+static int read_option(const char **text, const char *key, bool counts)
+{
+	char mark;
+	const char *value = next_token(text, &mark);
+
+	if (!counts || strncmp(key, USER, strlen(USER)))
+		return KB_OK;
+	if (!value || mark)
+		return reject("a user", "write each as user_NAME=\"PASSWORD\"");
+	return add_user(key + strlen(USER), value);
+}
+
+/* @counts tells whether entries outside a section count. @strict refuses foreign login modules. */
+static int read_jaas(const struct kb_server_file *file, const char *text, bool counts, bool strict)
+{
+	const char *token;
+	char mark;
+
+	for (const char *word = ""; (token = next_token(&text, &mark)); word = token) {
+		if (mark == '=' && read_option(&text, word, counts))
+			return KB_REFUSED;
+		if (mark == '{' || mark == '}')
+			counts = mark == '{' && is_brokers(file, word);
+		if (counts && strict && ks_matches_any("required requisite sufficient", token) &&
+		    !ks_matches_any("org.apache.kafka.common.security.*", word))
+			return kb_fail(EINVAL, "it checks passwords and OAUTHBEARER tokens itself",
+				       "kbroker has no Kerberos, and runs no other login module");
+	}
+	return KB_OK;
+}
+
+static int read_jaas_file(const struct kb_server_file *file, const char *options)
+{
+	const char *path = strstr(options, JAAS_OPTION) + strlen(JAAS_OPTION), *text;
+
+	path += strspn(path, "=\"'");
+	path = kb_asprintf("%.*s", (int)strcspn(path, " \t\"'"), path);
+	text = read_text(path);
+	if (text)
+		return read_jaas(file, text, false, true);
+	/* The variable may be a client's, and without users nobody gets in. */
+	kb_warn("cannot read the users in %s: %s", path, strerror(errno));
+	return KB_OK;
+}
+
+/* ---- Bitnami ---- */
+
+/* Returns the value of the setting @name, or the text of the file in NAME.file, or "". */
+static char *list_of(const struct kb_server_file *file, const char *name)
+{
+	const struct kb_property *prop = kb_properties_find(&file->props, name), *path;
+	char *text;
+
+	path = kb_properties_find(&file->props, kb_asprintf("%s.file", name));
+	text = path ? read_text(path->value) : kb_strdup(prop ? prop->value : "");
+	if (!text)
+		kb_fail(errno, NULL, "cannot read %s: %s", path->value, strerror(errno));
+	return text;
+}
+
+static int read_lists(const struct kb_server_file *file)
+{
+	char *names = list_of(file, "client.users"), *passwords = list_of(file, "client.passwords");
+	const char *separators = ",; \t\r\n";
+	char *name, *password;
+
+	if (!names || !passwords)
+		return KB_REFUSED;
+	/* Bitnami's default user is taken over, but not its default password. */
+	if (!*names)
+		names = kb_strdup("user");
+	for (;;) {
+		name = strtok_r(names, separators, &names);
+		password = strtok_r(passwords, separators, &passwords);
+		if (!name && !password)
+			return KB_OK;
+		if (!name || !password)
+			return kb_fail(EINVAL, NULL, "KAFKA_CLIENT_PASSWORDS must have %s",
+				       "one password for each user of KAFKA_CLIENT_USERS");
+		if (add_user(name, password))
+			return KB_REFUSED;
+	}
+}
+
+/* Returns -1 if @prop names no users. */
+static int read_setting(const struct kb_server_file *file, const struct kb_property *prop)
+{
+	if (prop != kb_properties_find(&file->props, prop->name) ||
+	    ks_security_is_controllers(file, prop->name))
+		return -1;
+	if (ks_matches_any("sasl.jaas.config listener.name.*.sasl.jaas.config", prop->name))
+		return read_jaas(file, prop->value, true,
+				 prop->origin && kb_file_matches("listener.*", prop->name)) ?:
+		       strstr(prop->value, USER) ? KB_OK : -1;
+	if (!prop->origin)
+		return -1;
+	if (!strcmp(prop->name, "opts") && strstr(prop->value, JAAS_OPTION))
+		return read_jaas_file(file, prop->value);
+	if (ks_matches_any("client.users client.passwords client.users.file client.passwords.file",
+			   prop->name))
+		return read_lists(file);
+	return strcmp(prop->name, "client.listener.name") ? -1 : KB_OK;
+}
+
+static int read_settings(struct kb_server_file *file)
+{
+	bool *is_taken = kb_alloc(file->props.count + 1);
+	int ret;
+
+	for (size_t i = 0; i < file->props.count; i++) {
+		kb_file_where(file, file->props.list[i].line);
+		is_in_file = !file->props.list[i].origin;
+		ret = read_setting(file, &file->props.list[i]);
+		if (ret > 0)
+			return ret;
+		is_taken[i] = ret == KB_OK;
+	}
+	kb_file_where(file, 0);
+	for (size_t i = file->props.count; i--;)
+		if (is_taken[i])
+			kb_properties_remove(&file->props, &file->props.list[i]);
+	return KB_OK;
+}
+
+int ks_users_take(struct kb_server_file *file, const char *dir)
+{
+	bool has_sasl = ks_security_in_use(file) & KS_HAS_SASL;
+	int ret = dir ? read_directory(ks_expand_home(dir)) : KB_OK;
+
+	if (ret == KB_OK && has_sasl)
+		ret = read_settings(file);
+	if (ret != KB_OK)
+		return ret;
+	if (dir && !has_sasl)
+		kb_warn("--users is given, but no listener asks for a password; --sasl does that");
+	for (size_t i = 0; i < users.props.count; i++) {
+		ks_control_set("user", "%s", users.props.list[i].name);
+		ks_control_set("password", "%s", users.props.list[i].value);
+	}
+	return KB_OK;
+}
