@@ -30,11 +30,11 @@
  */
 static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
-	 * How old records are removed. ``delete``: whole segments are deleted, according to
-	 * ``retention.ms`` and ``retention.bytes``. ``compact``: the newest record of each key
-	 * stays, and every record needs a key. A cluster needs level 2 for that
-	 * (``kbroker cluster upgrade``), and takes ``compact`` only for single topics. Empty: no
-	 * record is removed; a cluster needs level 5 for that.
+	 * The retention policy for old records. ``delete`` deletes whole segments, according to
+	 * ``retention.ms`` and ``retention.bytes``. ``compact`` retains the latest record for each
+	 * key, and requires every record to have a key. A cluster needs level 2 for that
+	 * (``kbroker cluster upgrade``), and accepts ``compact`` only for individual topics. With
+	 * an empty value, no record is removed; a cluster needs level 5 for that.
 	 */
 	{ "cleanup.policy", "log.cleanup.policy", KBR_CONFIG_POLICY, TOPIC(log),
 	  0, KBR_POLICY_DELETE + KBR_POLICY_COMPACT, KBR_POLICY_DELETE },
@@ -45,9 +45,10 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "compression.lz4.level", "compression.lz4.level", KBR_CONFIG_S64,
 	  UNUSED(compression_lz4_level), 1, 17, 9 },
 	/*
-	 * Batches are stored as their producer compressed them, whatever the value. The command or
-	 * the kernel's log warns of another one than ``producer``.
-	 * Kafka: compresses them again, or stores them uncompressed, unless this is ``producer``.
+	 * Batches are stored as their producer compressed them, regardless of this value. Any value
+	 * other than ``producer`` causes a warning from the command or in the kernel log.
+	 * Kafka: recompresses the batches, or stores them uncompressed, unless this is
+	 * ``producer``.
 	 */
 	{ "compression.type", "compression.type", KBR_CONFIG_CHOICE, UNUSED(compression_type),
 	  .words = { "producer", "uncompressed", "gzip", "snappy", "lz4", "zstd" } },
@@ -55,17 +56,18 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "compression.zstd.level", "compression.zstd.level", KBR_CONFIG_S64,
 	  UNUSED(compression_zstd_level), -131072, 22, 3 },
 	/*
-	 * How long compaction keeps the record that deletes a key, one without a value, so that
-	 * consumers that are behind learn of the deletion. The time begins when compaction first
-	 * reaches the record. In a cluster the record also stays until all replicas, those that are
-	 * away included, have compacted what it deletes. Only for compacted topics.
+	 * The time to retain a tombstone (a record without a value, which deletes its key), so that
+	 * lagging consumers see the deletion. The time starts when compaction first reaches the
+	 * tombstone. In a cluster, the tombstone is also retained until all replicas, including
+	 * offline ones, have compacted the records that it deletes. Applies only to compacted
+	 * topics.
 	 * Kafka: does not wait for other replicas.
 	 */
 	{ "delete.retention.ms", "log.cleaner.delete.retention.ms", KBR_CONFIG_S64,
 	  TOPIC(log.delete_retention_ms), 0, S64_MAX, 24 * KBR_HOUR_MS },
 	/*
-	 * How long a write to a device waits until its records are acknowledged. It then fails
-	 * with ``ETIMEDOUT``; the records may still be committed later.
+	 * The maximum time that a write to a device waits for its records to be acknowledged. The
+	 * write then fails with ``ETIMEDOUT``, but the records may still be committed later.
 	 * Kafka: a config of the producer, not of the topic.
 	 */
 	{ "delivery.timeout.ms", "delivery.timeout.ms", KBR_CONFIG_S64, TOPIC(delivery_timeout_ms),
@@ -74,87 +76,93 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "errors.deadletterqueue.group.enable", "errors.deadletterqueue.group.enable",
 	  KBR_CONFIG_BOOL, UNUSED(errors_deadletterqueue_group_enable) },
 	/*
-	 * How long the files of a deleted segment stay on disk, renamed to ``*.deleted``. The next
-	 * retention check after that removes them. Set on a topic, it also limits how long the topic
-	 * can be brought back after its deletion.
+	 * The time for which the files of a deleted segment stay on disk, renamed to ``*.deleted``.
+	 * The next retention check after that time removes them. If set on a topic, it also limits
+	 * how long the topic can be restored after its deletion.
 	 */
 	{ "file.delete.delay.ms", "log.segment.delete.delay.ms", KBR_CONFIG_S64,
 	  TOPIC(log.file_delete_delay_ms), 0, S64_MAX, 60000 },
 	/*
-	 * With ``flush.policy=async``: how many records of a partition may wait before they are
-	 * written to disk. With ``sync`` it has no effect.
+	 * With ``flush.policy=async``, the number of records that a partition accumulates before
+	 * they are flushed to disk. It has no effect with ``sync``.
 	 * Unit: records
 	 */
 	{ "flush.messages", "log.flush.interval.messages", KBR_CONFIG_S64, TOPIC(flush_messages),
 	  1, S64_MAX, S64_MAX },
 	/*
-	 * With ``flush.policy=async``: below 5000, records are written to disk right after they
-	 * are appended; from 5000 on, within five seconds. With ``sync`` it has no effect.
-	 * Kafka: by default leaves it to the operating system.
+	 * With ``flush.policy=async``, a value below 5000 flushes records to disk right after they
+	 * are appended. With 5000 or more, they are flushed within five seconds. It has no effect
+	 * with ``sync``.
+	 * Kafka: leaves flushing to the operating system by default.
 	 */
 	{ "flush.ms", "log.flush.interval.ms", KBR_CONFIG_S64, TOPIC(flush_ms), 0, S64_MAX, S64_MAX },
 	/*
-	 * When a record counts as stored: ``sync``, once it is on disk; ``async``, once it is in
-	 * the page cache, so that a crash of the machine can lose the last seconds. In a cluster
-	 * ``async`` can be set for single topics only.
+	 * When a record is considered stored. With ``sync``, it must be on disk. With ``async``, it
+	 * only has to be in the page cache, so a machine crash can lose the last few seconds of
+	 * records. In a cluster, ``async`` can be set only for individual topics.
 	 * Kafka: has no such config and acknowledges as with ``async``.
 	 */
 	{ "flush.policy", "log.flush.policy", KBR_CONFIG_WORD, TOPIC(flush_async),
 	  .words = { "sync", "async" } },
 	/*
-	 * Which replicas obey the broker's ``follower.replication.throttled.rate`` while they
-	 * fetch what they lack. A pair names a partition and the follower's node id.
-	 * If a Kafka client sets a list of more than 1023 characters, it is stored as ``*``.
-	 * Kafka: the default is an empty list, which throttles no replica; here it is taken for
-	 * ``none``. There is no broker-wide default.
+	 * The replicas that are throttled by the broker's ``follower.replication.throttled.rate``
+	 * while they catch up. Each pair consists of a partition and the follower's node id. If a
+	 * Kafka client sets a list of more than 1023 characters, it is stored as ``*``.
+	 * Kafka: defaults to an empty list, which throttles no replica, and has no broker-wide
+	 * default. kbroker treats an empty list as ``none``.
 	 */
 	{ "follower.replication.throttled.replicas", "follower.replication.throttled.replicas",
 	  KBR_CONFIG_THROTTLED, TOPIC(follower_throttled) },
 	/*
-	 * A segment's offset index gets at most one entry for this many bytes of records. Smaller
-	 * values find an offset faster and make the index larger.
+	 * The minimum number of bytes of records between two entries of a segment's offset index.
+	 * Smaller values speed up offset lookups, but make the index larger.
 	 */
 	{ "index.interval.bytes", "log.index.interval.bytes", KBR_CONFIG_U32,
 	  TOPIC(log.index_interval_bytes), 0, INT_MAX, 4096 },
 	/*
-	 * Which replicas obey the broker's ``leader.replication.throttled.rate`` while they send
-	 * followers what these lack. A pair names a partition and the leader's node id.
-	 * If a Kafka client sets a list of more than 1023 characters, it is stored as ``*``.
-	 * Kafka: the default is an empty list, which throttles no replica; here it is taken for
-	 * ``none``. There is no broker-wide default.
+	 * The replicas that are throttled by the broker's ``leader.replication.throttled.rate``
+	 * while they send records to followers that are catching up. Each pair consists of a
+	 * partition and the leader's node id. If a Kafka client sets a list of more than 1023
+	 * characters, it is stored as ``*``.
+	 * Kafka: defaults to an empty list, which throttles no replica, and has no broker-wide
+	 * default. kbroker treats an empty list as ``none``.
 	 */
 	{ "leader.replication.throttled.replicas", "leader.replication.throttled.replicas",
 	  KBR_CONFIG_THROTTLED, TOPIC(leader_throttled) },
 	/*
-	 * With ``remote.storage.enable``: the oldest segment leaves the disk if the remote storage
-	 * has it, and at least this much remains without it. -1: no limit. -2: as
-	 * ``retention.bytes``.
+	 * With ``remote.storage.enable``, the size of the log to retain on the local disk. The
+	 * oldest local segment is deleted if it has been uploaded, and at least this much remains
+	 * without it. -1 means no limit, and -2 uses ``retention.bytes``.
 	 */
 	{ "local.retention.bytes", "log.local.retention.bytes", KBR_CONFIG_S64,
 	  TOPIC(log.local_retention_bytes), -2, S64_MAX, -2 },
 	/*
-	 * With ``remote.storage.enable``: a segment leaves the disk once the remote storage has it,
-	 * and its newest record is older than this. -1: no limit. -2: as ``retention.ms``.
+	 * With ``remote.storage.enable``, the time to retain records on the local disk. A local
+	 * segment is deleted once it has been uploaded and its newest record is older than this. -1
+	 * means no limit, and -2 uses ``retention.ms``.
 	 */
 	{ "local.retention.ms", "log.local.retention.ms", KBR_CONFIG_S64,
 	  TOPIC(log.local_retention_ms), -2, S64_MAX, -2 },
 	/*
-	 * A partition is compacted once a record has waited this long for compaction, even if
-	 * ``min.cleanable.dirty.ratio`` is not reached. Only for compacted topics.
+	 * The time after which an uncompacted record makes its partition eligible for compaction,
+	 * even if ``min.cleanable.dirty.ratio`` is not reached. The active segment is never
+	 * compacted, so this config also limits ``segment.ms``. If no further record arrives, the
+	 * segment is rolled only by the next retention check, which can delay compaction by up to
+	 * ``log.retention.check.interval.ms``. The cleaner then finds the partition after up to
+	 * ``log.cleaner.backoff.ms``. Applies only to compacted topics.
 	 */
 	{ "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_max), 1, S64_MAX, S64_MAX },
 	/*
-	 * The largest record that the topic accepts in a compressed batch, in the size that it has
-	 * before compression. A whole batch never expands to more than 32 MiB.
-	 * Kafka: also fails to compact or search larger records that it has stored.
+	 * The maximum uncompressed size of a record in a compressed batch. A whole batch can never
+	 * expand to more than 32 MiB.
+	 * Kafka: also fails to compact or search larger records that are already stored.
 	 */
 	{ "max.decompressed.message.bytes", "max.decompressed.message.bytes", KBR_CONFIG_U32,
 	  TOPIC(packed_record_max), 1, INT_MAX - 8, INT_MAX - 8, .level = 8 },
 	/*
-	 * The largest batch of records that the topic accepts, in the size that it has after
-	 * compression.
-	 * Kafka: has no upper limit for it.
+	 * The largest record batch that the topic accepts, measured after compression.
+	 * Kafka: has no upper limit for this config.
 	 */
 	{ "max.message.bytes", "message.max.bytes", KBR_CONFIG_U32, TOPIC(log.batch_bytes_max),
 	  0, KBR_BATCH_BYTES_MAX, 1048588 },
@@ -162,42 +170,45 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "message.downconversion.enable", "log.message.downconversion.enable", KBR_CONFIG_BOOL,
 	  UNUSED(message_downconversion_enable), .initial = 1 },
 	/*
-	 * How far in the future the timestamp of a record may be; the broker refuses later ones.
-	 * With ``message.timestamp.type=LogAppendTime`` it has no effect.
+	 * The maximum time by which a record's timestamp may be ahead of the broker's clock.
+	 * Records with later timestamps are rejected. It has no effect with
+	 * ``message.timestamp.type=LogAppendTime``.
 	 */
 	{ "message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms", KBR_CONFIG_S64,
 	  TOPIC(log.timestamp_after_max_ms), 0, S64_MAX, KBR_HOUR_MS },
 	/*
-	 * How old the timestamp of a record may be; the broker refuses older ones. With
-	 * ``message.timestamp.type=LogAppendTime`` it has no effect.
+	 * The maximum time by which a record's timestamp may be behind the broker's clock. Records
+	 * with earlier timestamps are rejected. It has no effect with
+	 * ``message.timestamp.type=LogAppendTime``.
 	 */
 	{ "message.timestamp.before.max.ms", "log.message.timestamp.before.max.ms", KBR_CONFIG_S64,
 	  TOPIC(log.timestamp_before_max_ms), 0, S64_MAX, S64_MAX },
 	/*
-	 * Which clock sets the timestamp of a record: the producer's (``CreateTime``), or the
-	 * leader's when it appends the record (``LogAppendTime``).
+	 * Whether a record's timestamp is set by the producer (``CreateTime``), or by the leader
+	 * when it appends the record (``LogAppendTime``).
 	 */
 	{ "message.timestamp.type", "log.message.timestamp.type", KBR_CONFIG_WORD,
 	  TOPIC(log.append_time), .words = { "CreateTime", "LogAppendTime" } },
 	/*
-	 * A partition is compacted when more than this part of its bytes is new since the last
-	 * time. Smaller values save disk space and rewrite old records more often. Only for
-	 * compacted topics.
+	 * A partition is eligible for compaction when more than this fraction of its bytes was
+	 * written since the last compaction. Smaller values save disk space, but rewrite old
+	 * records more often. Applies only to compacted topics.
 	 */
 	{ "min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio", KBR_CONFIG_RATIO,
 	  TOPIC(log.dirty_ratio_min), 0, KBR_RATIO_UNIT, 500000000 },
 	/*
-	 * How long a record is safe from compaction, so that consumers can see it even if a newer
-	 * record has its key. Only for compacted topics.
+	 * The minimum time for which a record remains uncompacted, so that consumers can read it
+	 * even if a newer record has the same key. Applies only to compacted topics.
 	 */
 	{ "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_min), 0, S64_MAX, 0 },
 	/*
-	 * How many replicas must be in sync for a write with ``acks=all`` to be accepted; at most as
-	 * many as there are. In a cluster only the topic's own value counts: a new topic gets that of
-	 * the broker that creates it, and keeps it if the broker's changes.
-	 * Kafka: 1 where it is not set; here a topic of a cluster with 3 or more
-	 * replicas gets a majority of them.
+	 * The minimum number of in-sync replicas for a write with ``acks=all`` to be accepted. It
+	 * is capped at the number of replicas. In a cluster, only the topic's own value applies: a
+	 * new topic copies the value of the broker that creates it, and keeps it if the broker's
+	 * value changes.
+	 * Kafka: uses 1 if it is not set. In a kbroker cluster, a topic with 3 or more replicas
+	 * then requires a majority of them.
 	 */
 	{ "min.insync.replicas", "min.insync.replicas", KBR_CONFIG_U32, TOPIC(min_insync_replicas),
 	  1, 32767, 1 },
@@ -210,111 +221,119 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "remote.copy.lag.ms", "log.remote.copy.lag.ms", KBR_CONFIG_S64,
 	  UNUSED(remote_copy_lag_ms), -1, S64_MAX, 0 },
 	/*
-	 * Whether the uploads of a tiered topic are paused. Its remote records stay readable, and
-	 * local retention removes nothing.
-	 * Kafka: also demands that local retention equals the total one.
+	 * Whether uploads are paused for a tiered topic. Its remote records stay readable, and
+	 * local retention deletes nothing.
+	 * Kafka: also requires the local retention to equal the total retention.
 	 */
 	{ "remote.log.copy.disable", "remote.log.copy.disable", KBR_CONFIG_BOOL,
 	  TOPIC(log.copy_disabled) },
 	/*
-	 * Whether ``remote.storage.enable`` may be switched off, which deletes the records that are
-	 * only in the remote storage.
+	 * Whether ``remote.storage.enable`` may be set to ``false`` again, which deletes the
+	 * records that exist only in remote storage.
 	 */
 	{ "remote.log.delete.on.disable", "remote.log.delete.on.disable", KBR_CONFIG_BOOL,
 	  TOPIC(tier_deletes) },
 	/*
-	 * Whether the topic is tiered: its records are uploaded to ``remote.log.storage.location``,
-	 * ``local.retention.ms`` and ``local.retention.bytes`` limit the part on the disk, and
-	 * ``retention.ms`` and ``retention.bytes`` cover both tiers. It can be ``true`` for single
-	 * topics only, and not for compacted ones. A cluster needs level 9.
+	 * Whether the topic uses tiered storage. Its records are then uploaded to
+	 * ``remote.log.storage.location``. ``local.retention.ms`` and ``local.retention.bytes``
+	 * limit the part on the local disk, while ``retention.ms`` and ``retention.bytes`` cover
+	 * both tiers. It can be ``true`` only for individual topics, and not for compacted ones. A
+	 * cluster needs level 9.
 	 */
 	{ "remote.storage.enable", "remote.storage.enable", KBR_CONFIG_BOOL, TOPIC(log.tiered) },
 	/*
-	 * How large a partition may grow: its oldest segment is deleted if at least this much
-	 * remains without it. -1: no limit.
+	 * The size of the log to retain for each partition. The oldest segment is deleted if at
+	 * least this much remains without it. -1 means no limit.
 	 */
 	{ "retention.bytes", "log.retention.bytes", KBR_CONFIG_S64, TOPIC(log.retention_bytes),
 	  -1, S64_MAX, -1 },
 	/*
-	 * A segment is deleted once its newest record is older than this, or later if
-	 * the clock has jumped or ``retention.hold.groups`` keeps it. -1: no limit.
+	 * The time to retain records. A segment is deleted once its newest record is older than
+	 * this, or later if the clock has jumped or ``retention.hold.groups`` holds the segment. -1
+	 * means no limit.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),
 	  -1, S64_MAX, 168 * KBR_HOUR_MS },
 	/*
-	 * A partition begins a new segment file before the current one grows beyond this size,
-	 * which therefore limits a batch, too. Only whole segments are deleted.
-	 * Kafka: takes no less than 1 MiB.
+	 * The maximum size of a segment file. A new segment is rolled before the active one would
+	 * exceed this size, so it also limits the size of a batch. Retention deletes only whole
+	 * segments.
+	 * Kafka: requires at least 1 MiB.
 	 */
 	{ "segment.bytes", "log.segment.bytes", KBR_CONFIG_U32, TOPIC(log.segment_bytes),
 	  KBR_SEGMENT_BYTES_MIN, KBR_SEGMENT_BYTES_MAX, 1 << 30 },
 	/*
-	 * A partition begins a new segment when an index of the current one reaches this size.
-	 * Kafka: also allocates the indexes of a new segment in this size.
+	 * The maximum size of a segment's index. A new segment is rolled when an index of the
+	 * active one reaches this size.
+	 * Kafka: also preallocates the indexes of a new segment with this size.
 	 */
 	{ "segment.index.bytes", "log.index.size.max.bytes", KBR_CONFIG_U32,
 	  TOPIC(log.index_bytes_max), 96, INT_MAX, 10 << 20 },
 	/*
-	 * A random time up to this one is taken off ``segment.ms`` for each segment, so that
-	 * partitions do not all begin new ones at the same time. More than ``segment.ms`` counts
-	 * as ``segment.ms``.
+	 * The maximum random time that is subtracted from ``segment.ms`` for each segment, so that
+	 * partitions do not all roll at the same time. It is capped at ``segment.ms``.
 	 */
 	{ "segment.jitter.ms", "log.roll.jitter.ms", KBR_CONFIG_S64, TOPIC(log.segment_jitter_ms),
 	  0, S64_MAX, 0 },
 	/*
-	 * A partition begins a new segment when a record is this much newer than the first records
-	 * of the current one, or when the current one is this old, even if it is not full.
-	 * Retention can then delete the old segment. In a compacted topic,
+	 * The time after which a new segment is rolled even if the active one is not full, so that
+	 * retention can delete, or compaction can clean, the old one. The segment is rolled when a
+	 * record arrives that is this much newer than its first records. Otherwise it is rolled by
+	 * the first retention check after it has reached this age, up to
+	 * ``log.retention.check.interval.ms`` later. In a compacted topic,
 	 * ``max.compaction.lag.ms`` applies instead if it is shorter.
-	 * Kafka: closes an old segment only when the next record arrives.
+	 * Kafka: rolls an old segment only when the next record arrives.
 	 */
 	{ "segment.ms", "log.roll.ms", KBR_CONFIG_S64, TOPIC(log.segment_ms),
 	  1, S64_MAX, 168 * KBR_HOUR_MS },
 	/*
-	 * Whether a replica that may lack committed records can become the leader if no other is
-	 * left. The records it lacks are lost then.
-	 * Kafka: can also be ``true`` for the whole broker; here for single topics only.
+	 * Whether a replica that may be missing committed records can be elected leader as a last
+	 * resort. The missing records are then lost.
+	 * Kafka: also allows ``true`` for the whole broker. kbroker allows it only for individual
+	 * topics.
 	 */
 	{ "unclean.leader.election.enable", "unclean.leader.election.enable", KBR_CONFIG_BOOL,
 	  TOPIC(unclean_election) },
 	/*
-	 * The topic whose failed jobs this one holds. A reader needs the right to read both, and
-	 * only administrators can read while that topic does not exist. The broker sets it for the
-	 * dead-letter topics that it creates. A cluster needs level 8. A topic lists it only while
-	 * it is set.
+	 * The topic whose failed jobs are stored in this topic. A reader needs permission to read
+	 * both topics. While the source topic does not exist, only administrators can read this
+	 * one. The broker sets this config on the dead-letter topics that it creates. A cluster
+	 * needs level 8. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "dead.letter.source", NULL, KBR_CONFIG_LABEL, TOPIC(dead_source), .local = true,
 	  .level = KBR_DEAD_SOURCE_LEVEL },
 	/*
-	 * Makes the topic a mirror, which refuses producers and takes records at the offsets that they
-	 * have elsewhere. ``kbroker mirror`` and ``kbroker restore`` set it to a name of their own, and
-	 * delete it when they make the topic writable. A topic lists it only while it is set.
+	 * Makes the topic a mirror, which rejects producers and stores records at the offsets that
+	 * they have in the source. ``kbroker mirror`` and ``kbroker restore`` set it to a name that
+	 * identifies them, and delete it when they make the topic writable. It is listed only while
+	 * it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
 	/*
-	 * The folder of a tiered topic in the remote storage, if that is not named after the
-	 * topic's id. ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic
-	 * continues the records of a lost one. A topic lists it only while it is set.
+	 * The folder of a tiered topic in remote storage, if it is not named after the topic's id.
+	 * ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic continues
+	 * from the records of a lost topic. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "remote.storage.id", NULL, KBR_CONFIG_LABEL, TOPIC(tier_id), .local = true, .level = 9 },
 	/*
-	 * The consumer groups and queues for which ``retention.ms`` waits: it deletes a segment only when
-	 * each of them has committed or finished all its records, or after ``retention.hold.max.ms``. A
-	 * group without a position keeps all records, and the offsets that a group has committed for the
-	 * topic do not expire. ``__mirror:NAME`` names a mirror that forwards the topic, and
-	 * ``__backup:NAME`` the backups with ``--hold NAME``.
-	 * ``retention.bytes`` and the deletion of records still apply. A compacted topic refuses it, and a
-	 * cluster needs level 7. A topic lists it only while it is set.
+	 * The consumer groups and queues that ``retention.ms`` waits for. A segment is deleted only
+	 * when each of them has committed or finished all its records, or after
+	 * ``retention.hold.max.ms``. A group without a position holds all records, and the offsets
+	 * that a listed group has committed for the topic do not expire. ``__mirror:NAME`` stands
+	 * for a mirror that forwards the topic, and ``__backup:NAME`` for the backups with
+	 * ``--hold NAME``. ``retention.bytes`` and the explicit deletion of records still apply. It
+	 * cannot be set on a compacted topic, and a cluster needs level 7. It is listed only while
+	 * it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold), .level = 7 },
 	/*
-	 * How long ``retention.hold.groups`` keeps an unfinished segment. ``retention.ms`` applies
-	 * again once both the segment's newest record and its last write are older than this.
-	 * -1: no limit. A topic lists it only while it is set.
+	 * The maximum time for which ``retention.hold.groups`` holds an unfinished segment.
+	 * ``retention.ms`` applies again once both the segment's newest record and its last write
+	 * are older than this. -1 means no limit. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "retention.hold.max.ms", NULL, KBR_CONFIG_S64, TOPIC(log.hold_ms), -1, S64_MAX, KBR_HOLD_MS_DEFAULT,
@@ -324,291 +343,296 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 /* Sorted by name; the broker-wide defaults of topics come from the table above. */
 static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
-	 * With ``authorizer.class.name``: whether all clients may use topics, consumer groups and
-	 * transactional ids for which there is no ACL.
+	 * Whether all clients may use the topics, consumer groups and transactional ids that have
+	 * no ACL. Applies only if ``authorizer.class.name`` is set.
 	 */
 	{ "allow.everyone.if.no.acl.found", NULL, KBR_CONFIG_BOOL, BROKER(acl_allow_unnamed), .local = true },
 	/*
-	 * Whether ACLs decide what Kafka clients may do. If it is empty, the owner, group and mode
-	 * of each topic decide. ``StandardAuthorizer`` is accepted, too. In a cluster, set it for all
-	 * brokers (``kbroker broker alter --all-brokers``).
-	 * Kafka: also accepts your own classes.
+	 * Enables ACLs for Kafka clients. If it is empty, access is controlled by the owner, group
+	 * and mode of each topic. The short name ``StandardAuthorizer`` is also accepted. In a
+	 * cluster, set it for all brokers (``kbroker broker alter --all-brokers``).
+	 * Kafka: also accepts custom classes.
 	 */
 	{ "authorizer.class.name", NULL, KBR_CONFIG_WORD, BROKER(acl_enabled),
 	  .words = { "", "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }, .local = true },
 	/*
-	 * How often the position of a consumer group that reads through devices
-	 * (``/dev/kbroker/TOPIC/@GROUP``) is committed.
+	 * The interval at which offsets are committed for a consumer group that reads through
+	 * devices (``/dev/kbroker/TOPIC/@GROUP``).
 	 * Kafka: a config of the consumer, not of the broker.
 	 */
 	{ "auto.commit.interval.ms", NULL, KBR_CONFIG_U32, BROKER(auto_commit_ms), 10, INT_MAX, 5000 },
 	/*
-	 * Whether a topic that does not exist is created when one of Kafka's clients asks for it.
+	 * Whether a topic is created automatically when a Kafka client requests it and it does not
+	 * exist.
 	 */
 	{ "auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, BROKER(auto_create_topics), .initial = 1 },
 	/*
-	 * A connection without traffic for this long is closed, unless the client waits for a
+	 * The time after which an idle connection is closed, unless the client is waiting for a
 	 * response.
 	 */
 	{ "connections.max.idle.ms", NULL, KBR_CONFIG_S64, BROKER(connections_idle_ms),
 	  1, S64_MAX, 600000 },
 	/*
-	 * How long the client of a listener with SASL may use a connection before it has to
-	 * authenticate again. Current clients do so by themselves; the connections of others are
-	 * closed at their next request, or after 30 to 40 seconds without one, and so are those that
-	 * are older than a new limit. 0: no limit. A session with a token also ends with that
-	 * token.
+	 * The maximum time for which a client of a SASL listener may use a connection before it
+	 * must reauthenticate. Current clients do so automatically. The connections of other
+	 * clients are closed at their next request, or after 30 to 40 seconds without a request.
+	 * The same applies to connections that are older than a newly set limit. 0 means no limit.
+	 * A session that was authenticated with a token also ends when the token expires.
 	 */
 	{ "connections.max.reauth.ms", NULL, KBR_CONFIG_S64, BROKER(connections_reauth_ms),
 	  0, S64_MAX, 0 },
 	/*
-	 * How long the stop of a cluster's member waits until other brokers lead its partitions.
-	 * 0: it does not wait.
-	 * Kafka: has no config for it and waits for up to five minutes.
+	 * The maximum time that a stopping broker of a cluster waits for other brokers to become
+	 * the leaders of its partitions. With 0, it does not wait.
+	 * Kafka: has no such config, and waits for up to five minutes.
 	 */
 	{ "controlled.shutdown.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(controlled_shutdown_ms),
 	  0, INT_MAX, 10000 },
 	/*
-	 * How long a cluster's member serves Kafka clients after the controller last confirmed its
-	 * users and rights. Then it refuses logins, and closes connections at their next request.
-	 * After a start it needs the controller first. Devices and replication go on. With a limit,
-	 * a cluster that loses its majority loses its Kafka clients, too. It needs level 8.
+	 * The maximum time for which a broker of a cluster serves Kafka clients after the
+	 * controller last confirmed its users and permissions. After that, it rejects logins and
+	 * closes connections at their next request. At startup, it must reach the controller before
+	 * it serves clients. Devices and replication are not affected. With a limit, a cluster that
+	 * loses its majority also stops serving Kafka clients. It needs level 8.
 	 * Default: no limit
 	 * Kafka: has no such config.
 	 */
 	{ "controller.absence.max.ms", NULL, KBR_CONFIG_S64, BROKER(controller_absence_ms),
 	  5000, S64_MAX, S64_MAX, .local = true, .level = 8 },
 	/*
-	 * Replicas of a topic that is created through this broker, if its creator gives no number.
-	 * A standalone broker takes 1 only.
+	 * The replication factor for topics that are created through this broker without one. A
+	 * standalone broker accepts only 1.
 	 * Unit: replicas
-	 * Kafka: 1 where it is not set; here a new topic of a cluster then gets 3, or fewer if
-	 * the cluster has fewer brokers.
+	 * Kafka: uses 1 if it is not set. A kbroker cluster then uses 3, or the number of brokers
+	 * if that is lower.
 	 */
 	{ "default.replication.factor", NULL, KBR_CONFIG_U32, BROKER(default_replication_factor),
 	  1, 32767, 1 },
 	/*
 	 * Whether Kafka clients may use DeleteRecords on topics with ``cleanup.policy=compact``,
-	 * which can remove the current value of a key. If ``false``, they get POLICY_VIOLATION.
-	 * The value at the partition's leader applies. ``kbroker partition delete-records`` does
-	 * not need this config.
-	 * Kafka: has no such config, and always refuses.
+	 * which can remove the current value of a key. If ``false``, they get POLICY_VIOLATION. The
+	 * value on the partition's leader applies. ``kbroker partition delete-records`` does not
+	 * need this config.
+	 * Kafka: has no such config, and always rejects the request.
 	 */
 	{ "delete.records.compacted.enable", NULL, KBR_CONFIG_BOOL, BROKER(delete_compacted),
 	  .level = 9 },
 	/*
-	 * How long the records of a deleted topic stay on disk, so that ``kbroker topic undelete``
-	 * can bring it back, and those of a replica that moved to another broker. They are not kept
-	 * longer than the topic's ``retention.ms``, unless it is only compacted, and are removed
-	 * earlier, the oldest first, when the disk is full. 0: they are removed at once. -1: only a
-	 * full disk ends it.
-	 * Kafka: has no such config, removes them after ``file.delete.delay.ms`` and cannot bring
-	 * them back.
+	 * The time for which the records of a deleted topic stay on disk, so that
+	 * ``kbroker topic undelete`` can restore it. It also applies to a replica that was moved to
+	 * another broker. The records are not kept longer than the topic's ``retention.ms``, unless
+	 * its only cleanup policy is ``compact``. When the disk is full, they are removed earlier,
+	 * oldest first. With 0, they are removed immediately; with -1, only when the disk is full.
+	 * Kafka: has no such config, removes the records after ``file.delete.delay.ms`` and cannot
+	 * restore them.
 	 */
 	{ "deleted.topic.retention.ms", NULL, KBR_CONFIG_S64, BROKER(deleted_retention_ms),
 	  -1, S64_MAX, 72 * KBR_HOUR_MS },
 	/*
-	 * The most bytes of records in one answer to a Fetch request. A single batch that is
-	 * larger is sent all the same.
+	 * The maximum number of bytes of records in a Fetch response. A single batch that is larger
+	 * is still returned.
 	 */
 	{ "fetch.max.bytes", NULL, KBR_CONFIG_U32, BROKER(fetch_bytes_max), 1024, INT_MAX, 57671680 },
 	/*
-	 * How fast this broker fetches, from all leaders together, for replicas that are not in
-	 * sync. Those in sync are never slowed down.
-	 * Unit: bytes a second
+	 * The maximum rate at which this broker fetches records for out-of-sync replicas, in total
+	 * for all leaders. In-sync replicas are never throttled.
+	 * Unit: bytes per second
 	 */
 	{ "follower.replication.throttled.rate", NULL, KBR_CONFIG_S64,
 	  BROKER(follower_throttle_rate), 1, KBR_THROTTLE_NONE, KBR_THROTTLE_NONE },
 	/*
-	 * The assignors that members with ``group.protocol=consumer`` can choose. The first one is
-	 * for groups whose members choose none.
-	 * Kafka: also accepts your own classes.
+	 * The assignors that members with ``group.protocol=consumer`` can choose from. The first
+	 * one is the default.
+	 * Kafka: also accepts custom classes.
 	 */
 	{ "group.consumer.assignors", NULL, KBR_CONFIG_CHOICE, BROKER(consumer_assignors),
 	  .words = { "uniform,range", "uniform", "range,uniform", "range" }, .level = 5 },
 	/*
-	 * How often members with ``group.protocol=consumer`` send a heartbeat, whose answer tells
-	 * them their partitions. It must be below ``group.consumer.session.timeout.ms``. A group
-	 * can set its own ``consumer.heartbeat.interval.ms``.
+	 * The heartbeat interval for members with ``group.protocol=consumer``, which receive their
+	 * assignment in the heartbeat response. It must be lower than
+	 * ``group.consumer.session.timeout.ms``. A group can override it with
+	 * ``consumer.heartbeat.interval.ms``.
 	 */
 	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_heartbeat_ms.value), 1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
-	/* The highest ``consumer.heartbeat.interval.ms`` that a group can set. */
+	/* The maximum ``consumer.heartbeat.interval.ms`` that a group can set. */
 	{ "group.consumer.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_heartbeat_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
-	/* The highest ``consumer.session.timeout.ms`` that a group can set. */
+	/* The maximum ``consumer.session.timeout.ms`` that a group can set. */
 	{ "group.consumer.max.session.timeout.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_session_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
 	/*
-	 * How many members a group with ``group.protocol=consumer`` can have, if ``group.max.size``
-	 * is not lower. A value above 5000 counts as 5000.
+	 * The maximum number of members in a group with ``group.protocol=consumer``.
+	 * ``group.max.size`` applies instead if it is lower. It is capped at 5000.
 	 * Unit: members
 	 */
 	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
 	  1, INT_MAX, INT_MAX, .level = 5 },
-	/* The lowest ``consumer.heartbeat.interval.ms`` that a group can set. */
+	/* The minimum ``consumer.heartbeat.interval.ms`` that a group can set. */
 	{ "group.consumer.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_heartbeat_ms.min), 1, INT_MAX, 10, .level = 8 },
-	/* The lowest ``consumer.session.timeout.ms`` that a group can set. */
+	/* The minimum ``consumer.session.timeout.ms`` that a group can set. */
 	{ "group.consumer.min.session.timeout.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_session_ms.min), 1, INT_MAX, 100, .level = 8 },
 	/*
-	 * A member with ``group.protocol=consumer`` that sends no heartbeat for this long is
-	 * removed. A group can set its own ``consumer.session.timeout.ms``.
+	 * The time after which a member with ``group.protocol=consumer`` is removed if it sends no
+	 * heartbeat. A group can override it with ``consumer.session.timeout.ms``.
 	 */
 	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32,
 	  BROKER(consumer_session_ms.value), 1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
 	/*
-	 * How long an empty group that gets a member waits for more before it assigns partitions.
-	 * Each new member starts the time again.
+	 * The time that the coordinator waits for more members to join an empty group before the
+	 * first rebalance. Each new member restarts the wait.
 	 */
 	{ "group.initial.rebalance.delay.ms", NULL, KBR_CONFIG_U32, BROKER(group_delay_ms),
 	  0, INT_MAX, 3000 },
-	/* The longest ``session.timeout.ms`` that a member of a consumer group may ask for. */
+	/* The maximum ``session.timeout.ms`` that a member of a consumer group may request. */
 	{ "group.max.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(group_session_ms_max),
 	  1, INT_MAX, 1800000 },
 	/*
-	 * How many members a consumer group can have. A value above 5000 counts as 5000.
+	 * The maximum number of members in a consumer group. It is capped at 5000.
 	 * Unit: members
 	 */
 	{ "group.max.size", NULL, KBR_CONFIG_U32, BROKER(group_size_max), 1, INT_MAX, INT_MAX },
 	/*
-	 * How much memory all consumer groups may use together, for members and offsets. At the
-	 * limit, new members and commits for further partitions are refused. Members get half of
-	 * it at most, and offsets seven eighths. One client is refused before that, so that it
-	 * leaves room for others.
+	 * The maximum memory for the members and offsets of all consumer groups. At the limit, new
+	 * members and commits for additional partitions are rejected. Members can use at most half
+	 * of it, and offsets at most seven eighths. A single client is rejected earlier, to leave
+	 * room for other clients.
 	 * Kafka: has no such limit.
 	 */
 	{ "group.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(group_memory_max),
 	  1 << 16, 1LL << 40, 256 << 20, .memory = 1 },
-	/* The shortest ``session.timeout.ms`` that a member of a consumer group may ask for. */
+	/* The minimum ``session.timeout.ms`` that a member of a consumer group may request. */
 	{ "group.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(group_session_ms_min),
 	  1, INT_MAX, 6000 },
-	/* The ``share.delivery.count.limit`` of share groups that do not set it. */
+	/* The default ``share.delivery.count.limit`` for share groups. */
 	{ "group.share.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.value),
 	  1, 1000, 5, .level = 6 },
 	/*
-	 * How long ``kbroker broker stop`` waits until workers and share consumers have finished the
-	 * jobs that the stop would take from them. Meanwhile no such job is delivered. 0: it does not
-	 * wait. Above a minute, raise ``TimeoutStopSec=`` of ``kbroker.service`` as well. A planned
-	 * change of a leader waits as long for the jobs of its partition.
+	 * The maximum time that ``kbroker broker stop`` waits for workers and share consumers to
+	 * finish the jobs that the shutdown would interrupt. No such jobs are delivered in the
+	 * meantime. With 0, it does not wait. For more than a minute, also raise
+	 * ``TimeoutStopSec=`` of ``kbroker.service``. A planned leader change waits equally long
+	 * for the jobs of its partition.
 	 * Kafka: has no such config.
 	 */
 	{ "group.share.drain.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_drain_ms),
 	  0, KBR_HOUR_MS, 10000, .level = 7 },
-	/* The ``share.heartbeat.interval.ms`` of share groups that do not set it. */
+	/* The default ``share.heartbeat.interval.ms`` for share groups. */
 	{ "group.share.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.value),
 	  1, INT_MAX, 5000, .level = 6 },
-	/* The highest ``share.delivery.count.limit`` that a share group can set. */
+	/* The maximum ``share.delivery.count.limit`` that a share group can set. */
 	{ "group.share.max.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.max),
 	  1, 1000, 1000, .level = 6 },
-	/* The highest ``share.heartbeat.interval.ms`` that a share group can set. */
+	/* The maximum ``share.heartbeat.interval.ms`` that a share group can set. */
 	{ "group.share.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.max),
 	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
-	/* The highest ``share.partition.max.record.locks`` that a share group can set. */
+	/* The maximum ``share.partition.max.record.locks`` that a share group can set. */
 	{ "group.share.max.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.max),
 	  1, KBR_SHARE_JOBS_MAX, KBR_SHARE_JOBS_MAX, .level = 6 },
-	/* The highest ``share.record.lock.duration.ms`` that a share group can set. */
+	/* The maximum ``share.record.lock.duration.ms`` that a share group can set. */
 	{ "group.share.max.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.max),
 	  1, KBR_HOUR_MS, KBR_HOUR_MS, .level = 6 },
-	/* The highest ``share.session.timeout.ms`` that a share group can set. */
+	/* The maximum ``share.session.timeout.ms`` that a share group can set. */
 	{ "group.share.max.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.max),
 	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
 	/*
-	 * How many of Kafka's share consumers can fetch from this broker at a time.
+	 * The maximum number of Kafka share consumers that can fetch from this broker at the same
+	 * time.
 	 * Unit: sessions
 	 */
 	{ "group.share.max.share.sessions", NULL, KBR_CONFIG_U32, BROKER(share_sessions_max),
 	  1, INT_MAX, 2000, .memory = 4096, .level = 6 },
 	/*
-	 * How many of Kafka's share consumers a share group can have.
+	 * The maximum number of Kafka share consumers in a share group.
 	 * Unit: members
 	 */
 	{ "group.share.max.size", NULL, KBR_CONFIG_U32, BROKER(share_max_size),
 	  1, 1000, 200, .level = 6 },
-	/* The lowest ``share.delivery.count.limit`` that a share group can set. */
+	/* The minimum ``share.delivery.count.limit`` that a share group can set. */
 	{ "group.share.min.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.min),
 	  1, 1000, 1, .level = 6 },
-	/* The lowest ``share.heartbeat.interval.ms`` that a share group can set. */
+	/* The minimum ``share.heartbeat.interval.ms`` that a share group can set. */
 	{ "group.share.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.min),
 	  1, INT_MAX, 10, .level = 6 },
-	/* The lowest ``share.partition.max.record.locks`` that a share group can set. */
+	/* The minimum ``share.partition.max.record.locks`` that a share group can set. */
 	{ "group.share.min.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.min),
 	  1, KBR_SHARE_JOBS_MAX, 1, .level = 6 },
-	/* The lowest ``share.record.lock.duration.ms`` that a share group can set. */
+	/* The minimum ``share.record.lock.duration.ms`` that a share group can set. */
 	{ "group.share.min.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.min),
 	  1, KBR_HOUR_MS, 1000, .level = 6 },
-	/* The lowest ``share.session.timeout.ms`` that a share group can set. */
+	/* The minimum ``share.session.timeout.ms`` that a share group can set. */
 	{ "group.share.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.min),
 	  1, INT_MAX, 100, .level = 6 },
-	/* The ``share.partition.max.record.locks`` of share groups that do not set it. */
+	/* The default ``share.partition.max.record.locks`` for share groups. */
 	{ "group.share.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.value),
 	  1, KBR_SHARE_JOBS_MAX, 2000, .level = 6 },
-	/* The ``share.record.lock.duration.ms`` of share groups that do not set it. */
+	/* The default ``share.record.lock.duration.ms`` for share groups. */
 	{ "group.share.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.value),
 	  1, KBR_HOUR_MS, 30000, .level = 6 },
-	/* The ``share.session.timeout.ms`` of share groups that do not set it. */
+	/* The default ``share.session.timeout.ms`` for share groups. */
 	{ "group.share.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.value),
 	  1, INT_MAX, 45000, .level = 6 },
 	/*
-	 * How fast this broker sends records to followers that are not in sync, all of them
-	 * together. Those in sync are never slowed down.
-	 * Unit: bytes a second
+	 * The maximum rate at which this broker sends records to out-of-sync followers, in total
+	 * for all of them. In-sync followers are never throttled.
+	 * Unit: bytes per second
 	 */
 	{ "leader.replication.throttled.rate", NULL, KBR_CONFIG_S64,
 	  BROKER(leader_throttle_rate), 1, KBR_THROTTLE_NONE, KBR_THROTTLE_NONE },
 	/*
-	 * Whether a listener that other machines can reach must ask for a password or a certificate
-	 * (``--sasl``, ``--client-ca``). A standalone broker then refuses to open one that does not.
-	 * In a cluster such a listener serves only the other brokers. The configuration file of the
-	 * packages sets it.
+	 * Whether a listener that other machines can reach must require a password or a certificate
+	 * (``--sasl``, ``--client-ca``). If ``true``, a standalone broker refuses to open such a
+	 * listener without authentication. In a cluster, that listener serves only the other
+	 * brokers. The configuration file in the packages enables this config.
 	 * Kafka: has no such config.
 	 */
 	{ "listeners.require.authentication", NULL, KBR_CONFIG_BOOL, BROKER(require_authentication),
 	  .local = true },
-	/*
-	 * How long the broker waits before it looks again for partitions to compact, when it has
-	 * found none.
-	 */
+	/* The time that the cleaner sleeps when there are no partitions to compact. */
 	{ "log.cleaner.backoff.ms", NULL, KBR_CONFIG_S64, BROKER(cleaner_backoff_ms),
 	  0, INT_MAX, 15000 },
 	/*
-	 * How much memory the compaction of a partition may use to remember keys, 32 bytes for
-	 * each. With more new keys than that, it takes several rounds.
+	 * The maximum memory for the deduplication of keys while a partition is compacted. Each key
+	 * needs 32 bytes. If there are more new keys than fit, compaction takes several passes.
 	 * Unit: bytes
 	 * Kafka: 128 MiB.
 	 */
 	{ "log.cleaner.dedupe.buffer.size", NULL, KBR_CONFIG_U64, BROKER(cleaner_map_bytes),
 	  1 << 16, 1LL << 32, 32 << 20, .memory = 1 },
-	/* Whether compaction runs. If ``false``, compacted topics only grow. */
+	/* Whether compaction is enabled. If ``false``, compacted topics keep growing. */
 	{ "log.cleaner.enable", NULL, KBR_CONFIG_BOOL, BROKER(cleaner_enable), .initial = 1 },
 	/*
-	 * How fast compaction reads and writes, both counted together. While writers wait for the
-	 * disk, compaction is slower by itself: it takes a twelfth of the disk's time then, and
-	 * half of it once it has fallen behind.
-	 * Unit: bytes a second
+	 * The maximum rate of compaction, as the sum of its reads and writes. While writers are
+	 * waiting for the disk, compaction also throttles itself to a twelfth of the disk's time,
+	 * or to half of it once compaction has fallen behind.
+	 * Unit: bytes per second
 	 */
 	{ "log.cleaner.io.max.bytes.per.second", NULL, KBR_CONFIG_S64, BROKER(cleaner_rate),
 	  1, KBR_THROTTLE_NONE, KBR_THROTTLE_NONE },
 	/*
-	 * How often the broker notes how much of each log is safely on disk. After a crash it
-	 * reads only what came later.
+	 * The interval at which the broker saves the recovery point of each log, up to which the
+	 * log is safely on disk. After a crash, recovery reads only the records after that point.
 	 */
 	{ "log.flush.offset.checkpoint.interval.ms", NULL, KBR_CONFIG_S64, BROKER(checkpoint_ms),
 	  10, INT_MAX, 60000 },
-	/* How often the broker looks for segments to delete. */
+	/*
+	 * The interval at which the broker checks for segments to delete, and for active segments
+	 * to roll because of their age.
+	 */
 	{ "log.retention.check.interval.ms", NULL, KBR_CONFIG_S64, BROKER(retention_check_ms),
 	  1, INT_MAX, 300000 },
 	/*
-	 * How fast the broker reads its logs in the background and compares checksums, to find
-	 * damage early. 0: the check is off.
-	 * Unit: bytes a second
+	 * The rate at which the broker reads its logs in the background and verifies their
+	 * checksums, to detect corruption early. 0 disables the check.
+	 * Unit: bytes per second
 	 * Kafka: has no such check.
 	 */
 	{ "log.scrub.bytes.per.second", NULL, KBR_CONFIG_U64, BROKER(scrub_bytes_per_s),
 	  0, 1LL << 40, 1 << 20 },
 	/*
-	 * How many segments the broker keeps open, each with up to three files.
+	 * The maximum number of open segments, each of which has up to three files.
 	 * Unit: segments
 	 * Default: one for each 512 KiB of the machine's memory, from 1024 to 200000
 	 * Kafka: keeps the files of all segments open.
@@ -616,264 +640,275 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "log.segment.files.max", NULL, KBR_CONFIG_U32, BROKER(files_max),
 	  16, 1 << 20, KBR_BROKER_FILES_MAX, .memory = 4096 },
 	/*
-	 * How many bytes of all partitions may wait to be written to disk. At the limit, writers
-	 * wait.
+	 * The maximum number of bytes, in total for all partitions, that are not yet flushed to
+	 * disk. At the limit, writers wait.
 	 * Unit: bytes
 	 * Kafka: has no such limit.
 	 */
 	{ "log.unsynced.bytes.max", NULL, KBR_CONFIG_U64, BROKER(unsynced_bytes_max),
 	  1 << 16, 1LL << 40, KBR_BROKER_UNSYNCED_BYTES_MAX, .memory = 1 },
 	/*
-	 * How many TCP connections the broker serves at a time; more are closed at once. In a
-	 * cluster, the addresses of the other brokers share a reserve of 16 more for each broker.
+	 * The maximum number of TCP connections. Additional connections are closed immediately. In
+	 * a cluster, the addresses of the other brokers share a reserve of 16 more connections for
+	 * each broker.
 	 * Kafka: has no limit by default.
 	 */
 	{ "max.connections", NULL, KBR_CONFIG_U32, BROKER(connections_max),
 	  0, KBR_CONNECTIONS_MAX, 20000, .memory = 8192 },
 	/*
-	 * How many TCP connections one address can have at a time; more are closed at once.
+	 * The maximum number of TCP connections from each IP address. Additional connections are
+	 * closed immediately.
 	 * Unit: connections
 	 */
 	{ "max.connections.per.ip", NULL, KBR_CONFIG_U32, BROKER(connections_per_ip_max),
 	  0, INT_MAX, INT_MAX },
 	/*
-	 * How many consumers can have a fetch session, which saves them naming all their
-	 * partitions in every request.
+	 * The maximum number of fetch sessions. A consumer with a session does not have to list all
+	 * its partitions in every request.
 	 * Unit: sessions
 	 */
 	{ "max.incremental.fetch.session.cache.slots", NULL, KBR_CONFIG_U32,
 	  BROKER(fetch_sessions_max), 0, INT_MAX, 1000, .memory = 256 },
-	/* Partitions of a new topic if its creator gives no number. */
+	/* The number of partitions for topics that are created without one. */
 	{ "num.partitions", NULL, KBR_CONFIG_U32, BROKER(num_partitions),
 	  1, KBR_TOPIC_PARTITIONS_MAX, 1 },
 	/*
-	 * How many partitions are opened at the same time when the broker starts, which is when
-	 * this takes effect.
+	 * The number of partitions that are opened in parallel at startup. A change takes effect at
+	 * the next startup.
 	 * Unit: threads
 	 */
 	{ "num.recovery.threads.per.data.dir", NULL, KBR_CONFIG_U32, BROKER(recovery_threads),
 	  1, 64, 2 },
 	/*
-	 * Over how many connections a follower spreads the partitions of one leader. Each can use a
-	 * processor. 0: the number of processors divided by that of the other brokers, from 1 to 4.
-	 * A leader that is older than version 0.4.0 gets one connection.
+	 * The number of connections over which a follower replicates the partitions of one leader.
+	 * Each connection can use its own CPU. With 0, it is the number of CPUs divided by the
+	 * number of other brokers, but at least 1 and at most 4. Only one connection is used for a
+	 * leader that is older than version 0.4.0.
 	 * Unit: connections
 	 * Kafka: 1.
 	 */
 	{ "num.replica.fetchers", NULL, KBR_CONFIG_U32, BROKER(replica_fetchers),
 	  0, KBR_FETCH_LINKS_MAX, 0, .level = 7 },
-	/* The longest text that a consumer can store with a committed offset. */
+	/* The maximum size of the metadata that a consumer can store with a committed offset. */
 	{ "offset.metadata.max.bytes", NULL, KBR_CONFIG_U32, BROKER(offset_metadata_max),
 	  0, S16_MAX, 4096 },
-	/* How often the broker looks for committed offsets that have expired. */
+	/* The interval at which the broker checks for expired offsets. */
 	{ "offsets.retention.check.interval.ms", NULL, KBR_CONFIG_S64, BROKER(offsets_check_ms),
 	  1, INT_MAX, 600000 },
 	/*
-	 * How long the committed offsets of a consumer group are kept after its last member has
-	 * left. While the group has members, an offset expires this long after its last commit,
-	 * but only if no member subscribes to its topic. Offsets of a group with open devices do
-	 * not expire, nor do those in which "kbroker group redrive" keeps its place. A share group
-	 * expires after this time without members only if it has no start offset in any partition.
+	 * The time to retain the committed offsets of a consumer group after its last member has
+	 * left. While the group has members, an offset expires this long after its last commit, but
+	 * only if no member subscribes to its topic. The offsets of a group with open devices do
+	 * not expire, nor do those in which ``kbroker group redrive`` stores its progress. A share
+	 * group expires after this time without members, but only if it has no start offset in any
+	 * partition.
 	 */
 	{ "offsets.retention.minutes", NULL, KBR_CONFIG_U32, BROKER(offsets_retention_minutes),
 	  1, INT_MAX, 10080 },
 	/*
-	 * Partitions of ``__consumer_offsets``, the topic that holds all committed offsets. It
-	 * takes effect when the first consumer group creates that topic.
+	 * The number of partitions of ``__consumer_offsets``, the topic that stores all committed
+	 * offsets. It takes effect when the first consumer group causes that topic to be created.
 	 */
 	{ "offsets.topic.num.partitions", NULL, KBR_CONFIG_U32, BROKER(offsets_partitions),
 	  1, KBR_TOPIC_PARTITIONS_MAX, 50 },
 	/*
-	 * A partition forgets an idempotent producer that has written nothing to it for this long.
-	 * Its repeated batches are no longer recognised then.
+	 * The time after which a partition discards the state of an idempotent producer that has
+	 * not written to it. Duplicates of that producer's batches are then no longer detected.
 	 */
 	{ "producer.id.expiration.ms", NULL, KBR_CONFIG_S64, BROKER(producer_expiration_ms),
 	  1, INT_MAX, 86400000 },
 	/*
-	 * The memory limit for all requests and responses together. At the limit, the broker reads
-	 * no further requests until it has sent some responses.
+	 * The maximum memory for all requests and responses. At the limit, the broker reads no more
+	 * requests until it has sent some responses.
 	 * Kafka: has no limit by default.
 	 */
 	{ "queued.max.request.bytes", NULL, KBR_CONFIG_U64, BROKER(request_bytes_queued_max),
 	  1 << 20, 1LL << 40, 256 << 20, .memory = 4 },
 	/*
-	 * Where ``kbroker tier run`` stores the records of tiered topics. In a cluster, set it for
-	 * all brokers (``kbroker broker alter --all-brokers``).
+	 * The location where ``kbroker tier run`` stores the records of tiered topics. In a
+	 * cluster, set it for all brokers (``kbroker broker alter --all-brokers``).
 	 * Values: the full path of a directory, or ``s3://BUCKET/PREFIX``
 	 * Kafka: has no such config, and needs a plug-in.
 	 */
 	{ "remote.log.storage.location", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 9 },
 	/*
-	 * The token by which this broker or cluster may change the remote storage. Do not set it
-	 * yourself; ``kbroker tier own`` does.
-	 * Values: a text
+	 * The token that entitles this broker or cluster to change the remote storage. It is set by
+	 * ``kbroker tier own``; do not set it yourself.
+	 * Values: a string
 	 * Kafka: has no such config.
 	 */
 	{ "remote.log.storage.owner", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 9 },
 	/*
 	 * Has no effect, since a broker has one directory. ``kafka-reassign-partitions`` sets it.
-	 * Unit: bytes a second
+	 * Unit: bytes per second
 	 */
 	{ "replica.alter.log.dirs.io.max.bytes.per.second", NULL, KBR_CONFIG_S64,
 	  BROKER(log_dirs_rate), 0, S64_MAX, S64_MAX, .level = 8 },
 	/*
-	 * The longest pause before a follower asks again after an error. The first is 20 ms, each
-	 * further one twice as long.
-	 * Kafka: always pauses for this long.
+	 * The maximum time that a follower waits before it retries a fetch after an error. The
+	 * backoff starts at 20 ms, and doubles with each further error.
+	 * Kafka: always waits for this long.
 	 */
 	{ "replica.fetch.backoff.ms", NULL, KBR_CONFIG_U32, BROKER(replica_fetch_backoff_ms),
 	  1, INT_MAX, 1000 },
-	/* How many bytes of one partition a follower requests at most in one Fetch. */
+	/* The maximum number of bytes that a follower requests for each partition in one Fetch. */
 	{ "replica.fetch.max.bytes", NULL, KBR_CONFIG_U32, BROKER(replica_fetch_bytes_max),
 	  0, INT_MAX, 1 << 20 },
 	/*
-	 * A leader answers a follower as soon as it has this much for it, or when
-	 * ``replica.fetch.wait.max.ms`` is over.
+	 * The minimum number of bytes for a Fetch response to a follower. If less is available, the
+	 * leader waits for up to ``replica.fetch.wait.max.ms``.
 	 */
 	{ "replica.fetch.min.bytes", NULL, KBR_CONFIG_U32, BROKER(replica_fetch_bytes_min),
 	  0, INT_MAX, 1 },
-	/* How many bytes of all partitions together a follower requests at most in one Fetch. */
+	/*
+	 * The maximum number of bytes that a follower requests in one Fetch, in total for all
+	 * partitions.
+	 */
 	{ "replica.fetch.response.max.bytes", NULL, KBR_CONFIG_U32,
 	  BROKER(replica_fetch_response_max), 0, INT_MAX, 10 << 20, .memory = 1 },
 	/*
-	 * How long a leader may wait for new records before it answers a follower.
-	 * Kafka: has no upper limit for it.
+	 * The maximum time that a leader waits for new records before it responds to a follower.
+	 * Kafka: has no upper limit for this config.
 	 */
 	{ "replica.fetch.wait.max.ms", NULL, KBR_CONFIG_U32, BROKER(replica_fetch_wait_ms),
 	  1, 60000, 500 },
 	/*
-	 * A follower that has not had all records of its leader for this long is no longer in
-	 * sync.
+	 * The time after which a follower is removed from the ISR if it has not caught up with the
+	 * leader's log end offset.
 	 */
 	{ "replica.lag.time.max.ms", NULL, KBR_CONFIG_S64, BROKER(replica_lag_time_max_ms),
 	  1, INT_MAX, 30000 },
 	/*
-	 * Where consumers of a cluster read from: the leader (``LeaderSelector``), or a replica in
-	 * sync whose rack is the consumer's ``client.rack``, if there is one
-	 * (``RackAwareReplicaSelector``).
-	 * Kafka: also accepts your own classes.
+	 * The replica that consumers of a cluster read from. ``LeaderSelector`` selects the leader.
+	 * ``RackAwareReplicaSelector`` selects an in-sync replica whose rack matches the consumer's
+	 * ``client.rack``, if there is one.
+	 * Kafka: also accepts custom classes.
 	 */
 	{ "replica.selector.class", NULL, KBR_CONFIG_WORD, BROKER(replica_nearest),
 	  .words = { "org.apache.kafka.common.replica.LeaderSelector",
 		     "org.apache.kafka.common.replica.RackAwareReplicaSelector" } },
 	/*
-	 * How long the cluster's controller may take for a request of this broker, such as the
-	 * creation of a topic.
-	 * Kafka: the time limit of all requests that the broker sends.
+	 * The maximum time that this broker waits for the controller to complete a request, such as
+	 * the creation of a topic.
+	 * Kafka: applies it to all requests that the broker sends.
 	 */
 	{ "request.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(request_timeout_ms), 1, INT_MAX, 30000 },
 	/*
-	 * How far the clock of the tokens' provider may differ from the broker's.
+	 * The maximum allowed difference between the clocks of the identity provider and the
+	 * broker.
 	 * Unit: seconds
 	 */
 	{ "sasl.oauthbearer.clock.skew.seconds", NULL, KBR_CONFIG_U32,
 	  BROKER(tokens.skew_seconds), 0, INT_MAX, 30, .local = true, .level = 8 },
 	/*
-	 * A token must have one of these names in its claim ``aud``. OAUTHBEARER needs this
-	 * config.
-	 * Values: names with commas between them
+	 * The accepted audiences. A token's ``aud`` claim must contain one of them. Required for
+	 * OAUTHBEARER.
+	 * Values: a comma-separated list of names
 	 */
 	{ "sasl.oauthbearer.expected.audience", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 8 },
 	/*
-	 * A token's claim ``iss`` must be exactly this text. OAUTHBEARER needs this config.
-	 * Values: a text
+	 * The accepted issuer. A token's ``iss`` claim must match it exactly. Required for
+	 * OAUTHBEARER.
+	 * Values: a string
 	 */
 	{ "sasl.oauthbearer.expected.issuer", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 8 },
 	/*
-	 * The authorities that may issue the certificate of the server with the provider's keys.
-	 * Empty: those of the system.
+	 * The CAs that are trusted to issue the certificate of the identity provider's JWKS
+	 * endpoint. If it is empty, the system's CAs are used.
 	 * Values: the full path of a PEM file
 	 * Kafka: has no such config.
 	 */
 	{ "sasl.oauthbearer.jwks.endpoint.ca.file", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 8 },
-	/* How often ``kbroker-tokend`` fetches the provider's keys again. */
+	/* The interval at which ``kbroker-tokend`` refreshes the identity provider's keys. */
 	{ "sasl.oauthbearer.jwks.endpoint.refresh.ms", NULL, KBR_CONFIG_S64,
 	  BROKER(tokens.refresh_ms), 1, S64_MAX, KBR_HOUR_MS, .local = true, .level = 8 },
-	/* The longest pause between attempts to fetch the provider's keys. */
+	/* The maximum wait between attempts to fetch the identity provider's keys. */
 	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", NULL, KBR_CONFIG_S64,
 	  BROKER(tokens.backoff_max_ms), 0, INT_MAX, 10000, .local = true, .level = 8 },
-	/* The pause after a failure to fetch the provider's keys. It doubles each time. */
+	/*
+	 * The initial wait after a failure to fetch the identity provider's keys. It doubles with
+	 * each further failure.
+	 */
 	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", NULL, KBR_CONFIG_S64,
 	  BROKER(tokens.backoff_ms), 0, INT_MAX, 100, .local = true, .level = 8 },
 	/*
-	 * Where the provider publishes the keys that verify its tokens. OAUTHBEARER needs this
-	 * config.
+	 * The URL at which the identity provider publishes the keys (JWKS) that verify its tokens.
+	 * Required for OAUTHBEARER.
 	 * Values: a URL with ``https:`` or ``file:``
 	 * Kafka: also accepts ``http:``.
 	 */
 	{ "sasl.oauthbearer.jwks.endpoint.url", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "" }, .local = true, .level = 8 },
 	/*
-	 * How long after their last fetch the provider's keys are used. Until then, logins go on
-	 * while the provider is down.
+	 * The maximum time for which the identity provider's keys are used after they were last
+	 * fetched. During that time, logins continue to work even if the provider is down.
 	 * Kafka: has no such config.
 	 */
 	{ "sasl.oauthbearer.jwks.max.age.ms", NULL, KBR_CONFIG_S64,
 	  BROKER(tokens.max_age_ms), 1, S64_MAX, 24 * KBR_HOUR_MS, .local = true, .level = 8 },
 	/*
-	 * The text between ``User:`` and a token's subject in its principal. If it is empty, a
-	 * subject gets the rights of the user or certificate with the same name, even those of a
-	 * super user.
+	 * The prefix that is inserted between ``User:`` and a token's subject to form the
+	 * principal. If it is empty, a subject gets the permissions of the user or certificate with
+	 * the same name, even those of a super user.
 	 * Default: ``oauth:``
-	 * Values: a text
+	 * Values: a string
 	 * Kafka: has no prefix.
 	 */
 	{ "sasl.oauthbearer.principal.prefix", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "oauth:" }, .local = true, .level = 8 },
 	/*
-	 * The claim that names a token's subject. Choose one that users cannot change at the
-	 * provider.
+	 * The claim that contains a token's subject. Choose a claim that users cannot change at the
+	 * identity provider.
 	 * Default: ``sub``
 	 * Values: the name of a claim
 	 */
 	{ "sasl.oauthbearer.sub.claim.name", NULL, KBR_CONFIG_TEXT, 0,
 	  .words = { "sub" }, .local = true, .level = 8 },
-	/*
-	 * The largest request that the broker accepts; a connection that announces a larger one is
-	 * closed.
-	 */
+	/* The maximum size of a request. A connection that announces a larger request is closed. */
 	{ "socket.request.max.bytes", NULL, KBR_CONFIG_U32, BROKER(request_bytes_max),
 	  1, INT_MAX, 100 << 20, .memory = 1 },
 	/*
-	 * Principals that may do everything, whatever the ACLs say, separated by semicolons:
+	 * The principals that have all permissions regardless of ACLs, separated by semicolons:
 	 * ``User:admin;User:backup``.
 	 */
 	{ "super.users", NULL, KBR_CONFIG_PRINCIPALS, 0, .local = true },
-	/* The longest ``transaction.timeout.ms`` that a producer may ask for. */
+	/* The maximum ``transaction.timeout.ms`` that a producer may request. */
 	{ "transaction.max.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(txn_timeout_ms_max),
 	  1, INT_MAX, 900000 },
 	/*
-	 * How much memory all transactional ids may use together. At the limit, producers with new
-	 * ids wait until others have expired, and transactions get no further partitions. One client is
-	 * refused before that, so that it leaves room for others: alone, at two thirds of the limit.
+	 * The maximum memory for all transactional ids. At the limit, producers with new ids wait
+	 * until other ids have expired, and no partitions can be added to transactions. A single
+	 * client is rejected earlier, to leave room for other clients: at two thirds of the limit
+	 * if it is the only one.
 	 * Kafka: has no such limit.
 	 */
 	{ "transaction.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(txn_memory_max),
 	  1 << 16, 1LL << 40, 64 << 20, .memory = 1 },
 	/*
-	 * Partitions of ``__transaction_state``, the topic that stores transactional ids. It takes
-	 * effect when the first transactional producer creates that topic.
+	 * The number of partitions of ``__transaction_state``, the topic that stores transactional
+	 * ids. It takes effect when the first transactional producer causes that topic to be
+	 * created.
 	 */
 	{ "transaction.state.log.num.partitions", NULL, KBR_CONFIG_U32, BROKER(txn_partitions),
 	  1, KBR_TOPIC_PARTITIONS_MAX, 50 },
 	/*
-	 * Whether the coordinator refuses every EndTxn of the old transaction protocol that arrives
-	 * on an older connection than its transaction has used. This keeps a delayed EndTxn from
-	 * ending the next transaction, but it fails some commits of clients with a connection pool,
-	 * such as kafka-go. If ``false``, the check applies only to the Java client, to librdkafka,
-	 * and to connections that the client has closed.
+	 * Whether the coordinator rejects every EndTxn of the old transaction protocol that arrives
+	 * on a connection older than one that its transaction has used. This prevents a delayed
+	 * EndTxn from ending the next transaction, but it makes some commits fail for clients with
+	 * a connection pool, such as kafka-go. If ``false``, the check applies only to the Java
+	 * client, to librdkafka, and to connections that the client has closed.
 	 * Kafka: has no such check.
 	 */
 	{ "transaction.strict.end.enable", NULL, KBR_CONFIG_BOOL, BROKER(txn_strict_end),
 	  .level = 9 },
 	/*
-	 * How long the broker remembers a transactional id that nobody uses. Its producer then gets
-	 * another producer id.
+	 * The time after which an unused transactional id expires. Its producer then gets a new
+	 * producer id.
 	 */
 	{ "transactional.id.expiration.ms", NULL, KBR_CONFIG_S64, BROKER(txn_id_expiration_ms),
 	  1, S64_MAX, 168 * KBR_HOUR_MS },

@@ -14,34 +14,35 @@
 /* Like the tables in control/config.c. "Default:" and "Values:" replace what the row would say. */
 static const struct kbr_config_def kbr_group_configs[] = {
 	/*
-	 * How often members with ``group.protocol=consumer`` send a heartbeat. It must be below
-	 * ``consumer.session.timeout.ms``. A cluster needs level 8 for this.
+	 * The heartbeat interval for members with ``group.protocol=consumer``. It must be lower
+	 * than ``consumer.session.timeout.ms``. A cluster needs level 8 for this.
 	 */
 	{ "consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", KBR_CONFIG_U32,
 	  GROUP(consumer_heartbeat_ms), 1, INT_MAX, .level = 8 },
 	/*
-	 * A member with ``group.protocol=consumer`` that sends no heartbeat for this long is
-	 * removed. Members of the classic protocol choose their own ``session.timeout.ms``. A
-	 * cluster needs level 8 for this.
+	 * The time after which a member with ``group.protocol=consumer`` is removed if it sends no
+	 * heartbeat. Members that use the classic protocol choose their own ``session.timeout.ms``.
+	 * A cluster needs level 8 for this.
 	 */
 	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", KBR_CONFIG_U32,
 	  GROUP(consumer_session_ms), 1, INT_MAX, .level = 8 },
 	/*
-	 * Whether a missing dead-letter topic is created.
-	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics, or by its owner
+	 * Whether the dead-letter topic is created automatically if it does not exist.
+	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics,
+	 * or by its owner
 	 * Kafka: a config of the cluster.
 	 */
 	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_create) },
 	/*
-	 * Whether a dead letter has the key, value and headers of its job. Without them, it only
-	 * says which record has failed.
+	 * Whether a dead letter contains the key, value and headers of its job. If ``false``, it
+	 * only identifies the record that failed.
 	 * Default: ``true`` for queues, otherwise ``false``
 	 * Kafka: never copies the headers.
 	 */
 	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_copy) },
 	/*
-	 * Whether a job that is rejected, or has failed too often, becomes a dead letter. If not,
-	 * the job is dropped.
+	 * Whether a job that is rejected, or has reached the delivery limit, is written to the
+	 * dead-letter topic. If ``false``, the job is dropped.
 	 * Default: ``true`` for queues and for groups that name a dead-letter topic
 	 * Kafka: has no such config.
 	 */
@@ -53,27 +54,31 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 */
 	{ "errors.deadletterqueue.topic.name", NULL, KBR_CONFIG_TEXT, GROUP(dead_topic), .words = { "" } },
 	/*
-	 * Where the group begins in a topic that is new to it: at the end, at the start, or with
-	 * the records of a certain age.
+	 * The offset at which the group starts in a topic that it has not read before: the end, the
+	 * beginning, or the records of a given age.
 	 * Default: ``earliest`` for queues, otherwise ``latest``
 	 * Values: ``latest``, ``earliest``, or an ISO 8601 duration as in ``by_duration:P1DT12H``
 	 */
 	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, GROUP(reset), .words = { "latest", "earliest" } },
 	/*
-	 * A job whose header ``__kbroker.deliver.at`` names a time further away than this waits
-	 * only this long, from when the group comes to it, unless its time is within the limit by
-	 * then. With 0 the header is ignored. A cluster needs level 7 for this.
+	 * The maximum delay that the ``__kbroker.deliver.at`` header can impose on a job. If the
+	 * header's time is further in the future, the job waits only this long from when the group
+	 * reaches it, unless its time is within the limit by then. With 0, the header is ignored. A
+	 * cluster needs level 7 for this.
 	 * Kafka: has no such config, and ignores the header.
 	 */
 	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, GROUP(delay_max_ms),
 	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX, .level = 7 },
 	/*
-	 * How often a job is delivered before the group gives it up.
+	 * The maximum number of delivery attempts for a job.
 	 * Kafka: 2 to 25.
 	 */
 	{ "share.delivery.count.limit", "group.share.delivery.count.limit", KBR_CONFIG_U32,
 	  GROUP(rules.delivery_limit), 1, 1000 },
-	/* How often Kafka's share consumers send a heartbeat. It must be below ``share.session.timeout.ms``. */
+	/*
+	 * The heartbeat interval for Kafka share consumers. It must be lower than
+	 * ``share.session.timeout.ms``.
+	 */
 	{ "share.heartbeat.interval.ms", "group.share.heartbeat.interval.ms", KBR_CONFIG_U32,
 	  GROUP(heartbeat_ms), 1, INT_MAX },
 	/*
@@ -89,44 +94,49 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 */
 	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered), .level = 7 },
 	/*
-	 * How many jobs of a partition can be held by workers, or wait for their dead letters.
+	 * The maximum number of jobs in a partition that are held by workers or are waiting to be
+	 * written to the dead-letter topic.
 	 * Kafka: also counts the finished jobs between them.
 	 */
 	{ "share.partition.max.record.locks", "group.share.partition.max.record.locks", KBR_CONFIG_U32,
 	  GROUP(jobs_max), 1, KBR_SHARE_JOBS_MAX },
 	/*
-	 * How many jobs of a partition can wait for their time, their key or a retry. Beyond this limit
-	 * the group reads no further in the partition. A cluster needs level 7 for this.
+	 * The maximum number of jobs in a partition that are waiting for their delivery time, for
+	 * an earlier job with the same key, or for a retry. At the limit, the group reads no
+	 * further in the partition. A cluster needs level 7 for this.
 	 * Unit: jobs
 	 * Kafka: has no such config.
 	 */
 	{ "share.partition.max.waiting", NULL, KBR_CONFIG_U32, GROUP(waiting_max),
 	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX, .level = 7 },
 	/*
-	 * Whether the group delivers no jobs. Workers can still finish the jobs that they hold. A change
-	 * needs the right to alter the cluster, and a cluster needs level 7 for it.
+	 * Whether the delivery of jobs is paused. Workers can still finish the jobs that they hold.
+	 * Changing it requires permission to alter the cluster, and a cluster needs level 7 for it.
 	 * Kafka: has no such config.
 	 */
 	{ "share.paused", NULL, KBR_CONFIG_BOOL, GROUP(paused), .level = 7 },
-	/* How long one of Kafka's share consumers may hold a job. It does not apply to devices. */
+	/*
+	 * The maximum time for which a Kafka share consumer may hold a job. It does not apply to
+	 * devices.
+	 */
 	{ "share.record.lock.duration.ms", "group.share.record.lock.duration.ms", KBR_CONFIG_U32,
 	  GROUP(lock_ms), 1, 3600000 },
-	/* Whether Kafka's share consumers may renew the locks of their jobs. */
+	/* Whether Kafka share consumers may renew the locks on their jobs. */
 	{ "share.renew.acknowledge.enable", NULL, KBR_CONFIG_BOOL, GROUP(renew), .initial = 1 },
 	/*
-	 * The longest pause before a failed job is delivered again.
+	 * The maximum wait before a failed job is delivered again.
 	 * Kafka: has no such config.
 	 */
 	{ "share.retry.backoff.max.ms", NULL, KBR_CONFIG_U32, GROUP(rules.backoff_max_ms),
 	  0, KBROKER_ACK_DELAY_MS_MAX, 60000 },
 	/*
-	 * The pause after a job's second failure. It doubles with each further one. The first retry
-	 * never waits.
+	 * The wait after a job's second failure. It doubles with each further failure. The first
+	 * retry is always immediate.
 	 * Default: 1000 (1 second) for queues, otherwise 0
-	 * Kafka: has no such config, and retries at once.
+	 * Kafka: has no such config, and retries immediately.
 	 */
 	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, GROUP(rules.backoff_ms), 0, KBROKER_ACK_DELAY_MS_MAX },
-	/* One of Kafka's share consumers that sends no heartbeat for this long is removed. */
+	/* The time after which a Kafka share consumer is removed if it sends no heartbeat. */
 	{ "share.session.timeout.ms", "group.share.session.timeout.ms", KBR_CONFIG_U32,
 	  GROUP(session_ms), 1, INT_MAX },
 };
