@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""The commands of Documentation/operate/history.rst, with a server of S3."""
+"""The commands of the archive in Documentation/operate/backup.rst, with a server of S3."""
 import os
 import pathlib
 import re
@@ -14,7 +14,7 @@ from hold_lib import GROUPS, HOUR, OFTEN, reaches
 from s3_lib import MISSING, Proxy, Server, environment, error, find_rclone, write_config
 from tap import equal, say, skip_all
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "Documentation/operate/history.rst"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "Documentation/operate/backup.rst"
 CONFIG = f"{PLACE}.conf"
 
 
@@ -26,8 +26,9 @@ def type_(line):
 
 
 def story(proxy):
+    section = PAGE.read_text().split(".. _archive:")[1].split("Export and import")[0]
     alter, backup, shorten, listing, year, day = re.findall(
-        r"^  (kbroker .*)", PAGE.read_text().replace("\\\n", ""), re.M)
+        r"^  (kbroker .*)", section.replace("\\\n", ""), re.M)
     path, puts = topic("orders", 1, f"{GROUPS}=__backup:s3"), []
 
     def add(days):
