@@ -40,7 +40,7 @@ help:
 	@echo "                    ARCH=arm64 cross-builds them, into build/serve-packages-arm64"
 	@echo "make serve-multiarch  one image for both x86-64 and arm64"
 	@echo "make sources        the sources that a publisher of the packages must offer"
-	@echo "make docs           the manual as HTML, into build/docs"
+	@echo "make docs           the manual and the man pages as HTML, into build/docs"
 	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 	@echo ""
 	@echo "make check          test it: the unit tests, and a sample of the features"
@@ -97,7 +97,7 @@ serve-multiarch: serve-image
 	@tools/build/$@
 
 docs: setup-docs
-	@sphinx-build -q -W --keep-going -b html -d $(KBROKER_BUILD)/docs/.trees Documentation $(KBROKER_BUILD)/docs
+	@tools/build/docs $(KBROKER_BUILD)/docs $(KBROKER_BUILD)/docs-work -W --keep-going
 
 clean:
 	rm -rf $(BUILD)

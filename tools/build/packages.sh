@@ -40,7 +40,7 @@ packages_for()
 		    ! kb_has_apt || running_headers ;;
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils
-		    echo python3-sphinx ;;
+		    echo python3-sphinx python3-yaml ;;
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
 		    echo libjose-dev ;;
@@ -50,7 +50,7 @@ packages_for()
 	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
-	docs)       echo python3-sphinx man-db ;;	# with docutils
+	docs)       echo python3-sphinx python3-yaml man-db ;;	# with docutils
 	nats)       echo util-linux
 		    command -v go >/dev/null || echo golang-go ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
