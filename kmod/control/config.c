@@ -32,9 +32,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * The retention policy for old records. ``delete`` deletes whole segments, according to
 	 * ``retention.ms`` and ``retention.bytes``. ``compact`` retains the latest record for each
-	 * key, and requires every record to have a key. A cluster needs level 2 for that
-	 * (``kbroker cluster upgrade``), and accepts ``compact`` only for individual topics. With
-	 * an empty value, no record is removed; a cluster needs level 5 for that.
+	 * key, and requires every record to have a key. A cluster accepts ``compact`` only for
+	 * individual topics, and from level %KBR_CLUSTER_COMPACTS on. With an empty value, no
+	 * record is removed; a cluster needs level %KBR_NO_POLICY_LEVEL for that.
 	 */
 	{ "cleanup.policy", "log.cleanup.policy", KBR_CONFIG_POLICY, TOPIC(log),
 	  0, KBR_POLICY_DELETE + KBR_POLICY_COMPACT, KBR_POLICY_DELETE },
@@ -238,7 +238,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * ``remote.log.storage.location``. ``local.retention.ms`` and ``local.retention.bytes``
 	 * limit the part on the local disk, while ``retention.ms`` and ``retention.bytes`` cover
 	 * both tiers. It can be ``true`` only for individual topics, and not for compacted ones. A
-	 * cluster needs level 9.
+	 * cluster needs level %KBR_TIER_LEVEL for that.
 	 */
 	{ "remote.storage.enable", "remote.storage.enable", KBR_CONFIG_BOOL, TOPIC(log.tiered) },
 	/*
@@ -297,8 +297,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * The topic whose failed jobs are stored in this topic. A reader needs permission to read
 	 * both topics. While the source topic does not exist, only administrators can read this
-	 * one. The broker sets this config on the dead-letter topics that it creates. A cluster
-	 * needs level 8. It is listed only while it is set.
+	 * one. The broker sets this config on the dead-letter topics that it creates. It is listed
+	 * only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "dead.letter.source", NULL, KBR_CONFIG_LABEL, TOPIC(dead_source), .local = true,
@@ -325,8 +325,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * that a listed group has committed for the topic do not expire. ``__mirror:NAME`` stands
 	 * for a mirror that forwards the topic, and ``__backup:NAME`` for the backups with
 	 * ``--hold NAME``. ``retention.bytes`` and the explicit deletion of records still apply. It
-	 * cannot be set on a compacted topic, and a cluster needs level 7. It is listed only while
-	 * it is set.
+	 * cannot be set on a compacted topic. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold), .level = 7 },
@@ -393,7 +392,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * controller last confirmed its users and permissions. After that, it rejects logins and
 	 * closes connections at their next request. At startup, it must reach the controller before
 	 * it serves clients. Devices and replication are not affected. With a limit, a cluster that
-	 * loses its majority also stops serving Kafka clients. It needs level 8.
+	 * loses its majority also stops serving Kafka clients. Below cluster level
+	 * %KBR_CLUSTER_CONFIRMS, the limit applies only at startup.
 	 * Default: no limit
 	 * Kafka: has no such config.
 	 */

@@ -15,14 +15,13 @@
 static const struct kbr_config_def kbr_group_configs[] = {
 	/*
 	 * The heartbeat interval for members with ``group.protocol=consumer``. It must be lower
-	 * than ``consumer.session.timeout.ms``. A cluster needs level 8 for this.
+	 * than ``consumer.session.timeout.ms``.
 	 */
 	{ "consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", KBR_CONFIG_U32,
 	  GROUP(consumer_heartbeat_ms), 1, INT_MAX, .level = 8 },
 	/*
 	 * The time after which a member with ``group.protocol=consumer`` is removed if it sends no
 	 * heartbeat. Members that use the classic protocol choose their own ``session.timeout.ms``.
-	 * A cluster needs level 8 for this.
 	 */
 	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", KBR_CONFIG_U32,
 	  GROUP(consumer_session_ms), 1, INT_MAX, .level = 8 },
@@ -63,8 +62,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	/*
 	 * The maximum delay that the ``__kbroker.deliver.at`` header can impose on a job. If the
 	 * header's time is further in the future, the job waits only this long from when the group
-	 * reaches it, unless its time is within the limit by then. With 0, the header is ignored. A
-	 * cluster needs level 7 for this.
+	 * reaches it, unless its time is within the limit by then. With 0, the header is ignored.
 	 * Kafka: has no such config, and ignores the header.
 	 */
 	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, GROUP(delay_max_ms),
@@ -89,7 +87,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	  .words = { "read_uncommitted", "read_committed" } },
 	/*
 	 * Whether a job is delivered only after all earlier jobs with its key in the partition are
-	 * finished. Jobs without a key are not ordered. A cluster needs level 7 for this.
+	 * finished. Jobs without a key are not ordered.
 	 * Kafka: has no such config.
 	 */
 	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered), .level = 7 },
@@ -103,7 +101,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	/*
 	 * The maximum number of jobs in a partition that are waiting for their delivery time, for
 	 * an earlier job with the same key, or for a retry. At the limit, the group reads no
-	 * further in the partition. A cluster needs level 7 for this.
+	 * further in the partition.
 	 * Unit: jobs
 	 * Kafka: has no such config.
 	 */
@@ -111,7 +109,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX, .level = 7 },
 	/*
 	 * Whether the delivery of jobs is paused. Workers can still finish the jobs that they hold.
-	 * Changing it requires permission to alter the cluster, and a cluster needs level 7 for it.
+	 * Changing it requires permission to alter the cluster.
 	 * Kafka: has no such config.
 	 */
 	{ "share.paused", NULL, KBR_CONFIG_BOOL, GROUP(paused), .level = 7 },

@@ -1553,6 +1553,9 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("group.consumer.max.session.timeout.ms", "5"), 8);
 	expect_eq(kbd_config_level("group.consumer.min.heartbeat.interval.ms", "5"), 8);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
+	expect_eq(kbd_config_level("group.share.drain.timeout.ms", "5"), 7);
+	expect_eq(kbd_config_level("remote.storage.enable", "true"), 9);
+	expect_eq(kbd_config_level("remote.storage.enable", "false"), 1);
 	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
 	expect_eq(kbd_config_level("delete.records.compacted.enable", "true"), 9);
 	expect_eq(kbd_config_level("transaction.strict.end.enable", NULL), 9);

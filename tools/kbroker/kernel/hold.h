@@ -10,7 +10,6 @@
 
 #define KB_CONFIG_HOLD_GROUPS	"retention.hold.groups"
 #define KB_CONFIG_DEAD_SOURCE	"dead.letter.source"
-#define KB_DEAD_SOURCE_LEVEL	8
 #define KB_CONFIG_HOLD_MAX	"retention.hold.max.ms"
 /* A forwarding mirror commits its positions to the consumer group with this prefix and the mirror's name. */
 #define KB_HOLD_MIRROR		"__mirror:"

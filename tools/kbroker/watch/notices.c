@@ -748,7 +748,8 @@ static void check_dead_letters(struct kb_watch *watch, const struct kb_configure
 {
 	struct kb_exposed found[NAMED_MAX], *at;
 	size_t count = kb_exposed_find(&watch->nl, &watch->now, configured, found, NAMED_MAX);
-	bool early = watch->now.cluster.member && watch->now.cluster.level < KB_DEAD_SOURCE_LEVEL;
+	bool early = watch->now.cluster.member &&
+		     watch->now.cluster.level < kbd_config_level(KB_CONFIG_DEAD_SOURCE, NULL);
 
 	for (at = found; at < found + count; at++) {
 		const char *name = at->letters->name, *jobs = at->jobs->name;

@@ -9,6 +9,7 @@
 #include <linux/kbroker_netlink.h>
 
 #include "condition.h"
+#include "config_levels-gen.h"
 #include "encode.h"
 #include "entries.h"
 
@@ -565,7 +566,7 @@ static const struct {
 	const char *value;
 	u8 other;
 } first_configs[] = {
-	{ "cleanup.policy", "delete", 2 },
+	{ "cleanup.policy", "delete", KBD_CLUSTER_COMPACTS },
 	{ "compression.type", "producer" },
 	{ "delivery.timeout.ms", NULL },
 	{ "file.delete.delay.ms", NULL },
@@ -590,14 +591,14 @@ static const struct {
 	{ "unclean.leader.election.enable", NULL },
 };
 
-/* Whether @list has more pairs of throttled replicas than modules below level 8 accept */
+/* Whether @list has more pairs of throttled replicas than older modules accept */
 static bool is_long_list(const char *list)
 {
 	unsigned int pairs = 0;
 
 	for (; *list; list++)
 		pairs += *list == ':';
-	return pairs > 16;
+	return pairs > KBD_THROTTLED_MAX;
 }
 
 u8 kbd_config_level(const char *name, const char *value)
@@ -605,28 +606,16 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
-	if (!strcmp(name, "delete.records.compacted.enable") ||
-	    !strcmp(name, "transaction.strict.end.enable"))
-		return 9;
-	if (!strncmp(name, "remote.log.storage.", 19) || !strcmp(name, "remote.storage.id") ||
-	    (value && !strcmp(name, "remote.storage.enable") && strcmp(value, "false")))
-		return 9;
-	if (!strcmp(name, "controller.absence.max.ms"))
-		return KBD_RIGHTS_LEVEL;
-	if (!strcmp(name, "dead.letter.source") || !strncmp(name, "sasl.oauthbearer.", 17))
-		return 8;
-	if (!strncmp(name, "group.consumer.m", 16) && strcmp(name, "group.consumer.max.size"))
-		return 8;
-	if (!strcmp(name, "max.decompressed.message.bytes") || !strncmp(name, "replica.alter.", 14))
-		return 8;
+	/* These rules for single values are those of kbr_config_level() in the module. */
+	if (value && !strcmp(name, "remote.storage.enable") && strcmp(value, "false"))
+		return KBD_TIER_LEVEL;
 	if (value && strstr(name, ".throttled.replicas") && is_long_list(value))
-		return 8;
-	if (!strcmp(name, "num.replica.fetchers") || !strncmp(name, "retention.hold.", 15))
-		return 7;
-	if (!strncmp(name, "group.share.", 12) || !strcmp(name, "mirror.source"))
-		return 6;
-	if (!strncmp(name, "group.consumer.", 15) || (value && !*value && strstr(name, "cleanup.policy")))
-		return 5;
+		return KBD_THROTTLED_LEVEL;
+	if (value && !*value && strstr(name, "cleanup.policy"))
+		return KBD_NO_POLICY_LEVEL;
+	for (i = 0; i < sizeof(config_levels) / sizeof(config_levels[0]); i++)
+		if (!strcmp(config_levels[i].name, name))
+			return config_levels[i].level;
 	for (i = 0; i < sizeof(first_configs) / sizeof(first_configs[0]); i++) {
 		if (strcmp(first_configs[i].name, name))
 			continue;
@@ -636,6 +625,10 @@ u8 kbd_config_level(const char *name, const char *value)
 			return 0;
 		return first_configs[i].other ? first_configs[i].other : 1;
 	}
+	/*
+	 * The remaining configs have no level of their own, or come from a newer module. That
+	 * module has already compared its config's level with the cluster's.
+	 */
 	return 1;
 }
 

@@ -454,7 +454,7 @@ int kbd_decode(struct kbd_message *msg, const void *data, size_t len, char *why)
 void kbd_open(const struct kbd_attr *nest, struct kbd_attr *attrs, unsigned int count);
 
 /**
- * kbd_config_level() - the level that a cluster needs to have a config of a topic
+ * kbd_config_level() - the level that a cluster needs for a config of a topic or of all brokers
  * @value: NULL if it is removed
  */
 u8 kbd_config_level(const char *name, const char *value);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "backup/restore/restoring.h"
+#include "kbrokerd/state/encode.h"
 #include "kernel/hold.h"
 #include "kernel/objects.h"
 
@@ -74,15 +75,15 @@ static void take_level(const struct kb_nl_msg *msg, void *level)
 /* Dead letters stay with their @jobs, also if those are restored under another name. */
 static void choose_guard(struct kb_restoring *r, struct kb_restore_target *target, const char *jobs)
 {
-	uint32_t level = KB_DEAD_SOURCE_LEVEL;
+	uint32_t needed = kbd_config_level(KB_CONFIG_DEAD_SOURCE, NULL), level = needed;
 	size_t i;
 
 	if (r->broker_info.clustered)
 		kb_nl_call(&r->nl, kb_request(&r->nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP),
 			   take_level, &level);
-	if (level < KB_DEAD_SOURCE_LEVEL) {
-		kb_warn("topic %s loses its dead.letter.source, which needs cluster level 8",
-			target->name);
+	if (level < needed) {
+		kb_warn("topic %s loses its dead.letter.source, which needs cluster level %u",
+			target->name, needed);
 		return;
 	}
 	for (i = 0; i < r->count; i++)
