@@ -62,7 +62,10 @@ MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/state/encode tools/kb
 MSG_OBJ	+= $(PROBE_OBJ) $(BUILD)/daemon/tools/common/connection.o
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
-MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
+# kbroker-configs(7) is made from the manual, which a copy of the sources may lack.
+CONFIGS_SRC := $(wildcard $(TOP)/Documentation/reference/configuration.rst)
+PAGES	:= $(notdir $(MAN_SRC:.rst=)) $(if $(CONFIGS_SRC),kbroker-configs.7)
+MAN	:= $(addprefix $(BUILD)/man/,$(PAGES))
 GEN	:= $(BUILD)/gen/completion_script.h $(BUILD)/gen/config_names.h
 
 # Manual pages need docutils, which building the rest does not
@@ -291,6 +294,13 @@ $(BUILD)/man/%: $(TOP)/tools/man/%.rst
 	@$(RST2MAN) --strict $< $@.tmp
 	@mv $@.tmp $@
 
+$(BUILD)/man/kbroker-configs.7: $(CONFIGS_SRC) $(TOP)/tools/configs/man-page.sed
+	@mkdir -p $(dir $@) $(BUILD)/gen
+	@echo "  MAN     $(notdir $@)"
+	@sed -E -z -f $(TOP)/tools/configs/man-page.sed $< > $(BUILD)/gen/$(notdir $@).rst
+	@$(RST2MAN) --strict $(BUILD)/gen/$(notdir $@).rst $@.tmp
+	@mv $@.tmp $@
+
 packages:
 	@$(PKG_CONFIG) --exists $(NEEDED) || { \
 		echo "The tools need pkg-config and $(NEEDED): 'make tools' in $(TOP) installs or names their packages" >&2; \
@@ -342,7 +352,7 @@ uninstall:
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf
-	for page in $(notdir $(MAN_SRC:.rst=)); do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$$page || exit 1; done
+	for page in $(PAGES); do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$$page || exit 1; done
 	rmdir --ignore-fail-on-non-empty $(DESTDIR)$(INCDIR)/kbroker $(DESTDIR)$(INCDIR)/linux $(DESTDIR)$(CONFDIR) 2>/dev/null || true
 
 check: all
