@@ -5,7 +5,7 @@
  * A producer can outlive everything that a broker has stored, or come back to an old copy of it.
  * If a new producer got its id, the batches of one would be taken for repeats of the other's. So
  * ids depend on nothing that is stored: each start of a broker counts on from a random point.
- * Documentation/reference/durability.rst computes the chance that two starts overlap.
+ * Documentation/internals/syncs.rst computes the chance that two starts overlap.
  *
  * A standalone broker takes its ids from the 2^61 numbers that begin at 2^61, and a member of a
  * cluster from the next 2^61. Versions up to 0.3.0 counted from 0, and stayed below both ranges.
