@@ -491,6 +491,12 @@ static int kbr_recovery_check(struct kbr_recovery *rec, struct kbr_segment *seg,
 	return err == -EBADMSG ? 0 : min(err, 0);
 }
 
+/* The log is known to have been on disk up to this offset. */
+static s64 kbr_recovery_required(const struct kbr_recovery *rec)
+{
+	return max(rec->recovery_point, rec->report->journal.end);
+}
+
 /* The log lacks synced records from rec->offset on. End the log there, but remove no files. */
 static int kbr_recovery_damaged(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
@@ -582,7 +588,7 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 	struct kbr_files *files;
 	int err;
 
-	if (rec->offset < rec->report->journal.end)
+	if (rec->offset < kbr_recovery_required(rec))
 		return kbr_recovery_damaged(rec, at, pos);
 	if (pos == seg->size && last)
 		return 0;
@@ -718,6 +724,7 @@ static int kbr_recovery_unclean(struct kbr_recovery *rec)
 		return err;
 	if (rec->log->stopped)
 		return 0;
+	WARN_ON_ONCE(rec->offset < kbr_recovery_required(rec));
 	/* Without a cut, only indexes have changed. A checkpoint syncs them before they count. */
 	if (rec->report->cut_offset < 0 &&
 	    (rec->log->env->presynced || !rec->report->scanned_bytes))
@@ -737,7 +744,7 @@ static int kbr_recovery_clean(struct kbr_recovery *rec)
 		err = kbr_recovery_clean_tail(rec, list->seg[list->count - 1]);
 	if (err < 0)
 		return err;
-	if (err && rec->offset >= max(rec->recovery_point, rec->report->journal.end)) {
+	if (err && rec->offset >= kbr_recovery_required(rec)) {
 		rec->report->clean = !rec->report->rebuilt_indexes;
 		return 0;
 	}

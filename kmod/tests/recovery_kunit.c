@@ -867,6 +867,22 @@ static void rec_gap(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 550LL);
 }
 
+/* A compacted log may have gaps, but synced records at the end of a segment must not vanish. */
+static void rec_gap_at_the_point(struct kunit *test)
+{
+	const char *path = PATH(SEG("0420") ".log");
+	struct fix *fix = test->priv;
+
+	fix->config.compact = true;
+	rec_crash(test);
+	/* The segment loses its last two batches, and the first of them was synced. */
+	rec_truncate(test, path, rec_size(test, path) / 14 * 12);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 550, 0), 0);
+	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 540LL);
+	KUNIT_EXPECT_EQ(test, fix->report.cut_offset, -1LL);
+	KUNIT_EXPECT_TRUE(test, fix_exists(fix, SEG("0560") ".log"));
+}
+
 static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_clean),
 	KUNIT_CASE(rec_reads_from_the_point_on),
@@ -899,6 +915,7 @@ static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_lost_first),
 	KUNIT_CASE(rec_unsynced_first),
 	KUNIT_CASE(rec_gap),
+	KUNIT_CASE(rec_gap_at_the_point),
 	{}
 };
 
