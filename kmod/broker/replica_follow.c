@@ -47,6 +47,7 @@ static int kbr_replica_check_follower(const struct kbr_partition *part, s32 lead
 {
 	const struct kbr_replicas *reps = part->replicas;
 
+	lockdep_assert(srcu_read_lock_held(&part->topic->broker->io));
 	if (kbr_topic_gone(part->topic))
 		return -ENODATA;
 	if (READ_ONCE(reps->role) != KBROKER_REPLICA_ROLE_FOLLOWER ||

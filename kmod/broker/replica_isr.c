@@ -134,6 +134,7 @@ static bool kbr_replica_may_join(struct kbr_partition *part,
 	/* Records from before this epoch may be committed, even if a restarted leader's high watermark is lower. */
 	s64 need = max(kbr_partition_hw(part), reps->epoch_start);
 
+	lockdep_assert_held(&reps->lock);
 	return progress->broker_epoch >= 0 && !progress->barred &&
 	       progress->partition_epoch >= reps->state.partition_epoch &&
 	       kbr_replica_has(progress, READ_ONCE(part->topic->config.flush_async)) >= need;
@@ -194,6 +195,7 @@ static bool kbr_replica_wish(struct kbr_partition *part, const struct kbr_alive 
 	bool other = false, in;
 	unsigned int i;
 
+	WARN_ON_ONCE(reps->wanted.count);
 	*wish = (struct kbr_isr_wish) {
 		.leader_epoch = reps->state.leader_epoch,
 		.partition_epoch = reps->state.partition_epoch,

@@ -129,6 +129,7 @@ int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic)
 	struct kbr_topic *old = kbr_open_topic(open);
 	int err;
 
+	WARN_ON_ONCE(atomic_read(&open->calls) > 0);
 	kbr_topic_get(old);
 	err = kbr_handle_move(&open->handle, topic);
 	if (err)
@@ -342,7 +343,7 @@ static void kbr_reopen_scan(struct work_struct *work)
 	spin_unlock(&kbr_reopen_lock);
 }
 
-/** kbr_reopen_add() - let the new @open, which has no calls yet, outlast restarts */
+/** kbr_reopen_add() - let the new @open, which has no calls yet, survive restarts */
 void kbr_reopen_add(struct kbr_open *open, const struct cred *cred)
 {
 	struct kbr_reopen *reopen = &open->reopen;

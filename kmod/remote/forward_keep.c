@@ -30,6 +30,7 @@ void kbr_forward_unkeep_locked(struct kbr_forward_batch *batch)
 {
 	struct kbr_forward_stream *stream = batch->stream;
 
+	WARN_ON_ONCE(!batch->kept);
 	batch->kept = false;
 	list_del_init(&batch->node);
 	if (!list_empty(&stream->kept))

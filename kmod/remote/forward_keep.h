@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Device writes that outlast this broker's leadership (C8 of the ABI).
+ * Device writes that survive a change of leader (C8 of the ABI).
  *
  * Suppose that a program writes to a device on node 1, which appends the batch at offset 100 in
  * leader epoch 5. Node 2 is elected before the batch is committed, and may or may not have fetched

@@ -3,7 +3,7 @@
  * Loads the jobs of a partition from the group's coordinator, and stores them there
  * (groups/share/store.h).
  *
- * The partition's leader delivers the jobs, but their state must outlast its leadership, and a
+ * The partition's leader delivers the jobs, but their state must survive its leadership, and a
  * former leader must not overwrite it. Suppose that node 2 takes over from node 1, and stores that
  * offsets 100 to 109 are done. A delayed write from node 1 still has them as unfinished, and would
  * have them delivered again. So each leader first claims the partition with a random token, and the
@@ -337,7 +337,7 @@ void kbr_share_part_follow_clock(struct kbr_queue *queue, struct kbr_share_part 
  * Drop the partition's state and its claim. Changes are numbered throughout the queue, and the
  * oldest unconfirmed one is @sent if a write is in flight, or else @dirty. A holder whose last
  * acknowledgement has that number or a higher one may have lost it. That acknowledgement may have
- * been for another partition, so the holder can be told of a loss that did not happen.
+ * been for another partition, so the holder may learn of a loss that did not happen.
  */
 void kbr_share_part_unload(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
@@ -581,6 +581,7 @@ void kbr_share_part_sync(struct kbr_queue *queue, struct kbr_share_part *sp)
 		kbr_share_part_fail(queue, sp, err);
 		return;
 	}
+	WARN_ON_ONCE(sp->sent);
 	sp->calling = true;
 	sp->call_at = KBR_SHARE_NEVER;
 	sp->sent = sp->dirty;

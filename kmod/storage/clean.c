@@ -751,6 +751,7 @@ static int kbr_clean_publish(struct kbr_log *log, struct kbr_cleaning *c)
 		kbr_files_put(files);
 		return err;
 	}
+	WARN_ON_ONCE(log->cleaner->swapped);
 	log->cleaner->swapped = files;
 	log->cleaner->swap_from = out->seg->base;
 	log->cleaner->swap_to = c->next;

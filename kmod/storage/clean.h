@@ -47,12 +47,12 @@ int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *ba
 
 /**
  * struct kbr_cleaned - a segment that compaction is writing; its file names end with ".cleaned"
- * @log: its log
+ * @log: the log that is being compacted
  * @pace: the I/O throttle of the compaction pass, or NULL
  * @seg: the new segment; its size includes the bytes in @buf
- * @file: .log
- * @index: .index
- * @time: .timeindex
+ * @file: the file of batches, or NULL once the segment is published
+ * @index: the offset index, or NULL once the segment is published
+ * @time: the time index, or NULL once the segment is published
  * @txn: .txnindex, NULL while it has no entry
  * @aborted: the entries of .txnindex
  * @buf: data that is not written to @file yet

@@ -146,6 +146,7 @@ static int kbr_restore_open(struct kbr_restore *restore, struct kbr_restore_log 
 	char *path = kasprintf(GFP_KERNEL, "%s/%020lld" KBR_SUFFIX_LOG, log->name, entry->base);
 	int err = path ? kbr_file_open(restore->dir, path, KBR_FILE_CREATE, &log->file) : -ENOMEM;
 
+	WARN_ON_ONCE(log->stale);
 	kfree(path);
 	if (err)
 		return err;

@@ -85,6 +85,7 @@ static int kbr_log_history_write(struct kbr_log *log, const char *file, size_t l
 	struct kbr_dir *dir = log->env->dir;
 	int err = path ? kbr_checkpoint_replace(dir, path, file, KBR_HISTORY_HEAD + len) : -ENOMEM;
 
+	lockdep_assert_held(&log->tier.remote->history.lock);
 	WRITE_ONCE(log->tier.history_unsaved, err);
 	if (err == -ENOSPC || err == -EDQUOT) {
 		err = kbr_dir_unlink(dir, path);

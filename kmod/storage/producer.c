@@ -62,7 +62,7 @@ struct kbr_producer_batch {
 
 /**
  * struct kbr_producer - one producer
- * @node: in its bucket
+ * @node: links the producer into its hash bucket
  * @idle: in the table's list, latest append last
  * @id: the producer id on its batches, and the key of the hash table
  * @txn: its open transaction, or NULL
@@ -226,6 +226,7 @@ static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_pro
 /* Eviction invalidates guards, since the producer's marker may have arrived while a batch was being verified. */
 static void kbr_producer_evict(struct kbr_producer_table *table, struct kbr_producer *prod)
 {
+	WARN_ON_ONCE(prod->txn);
 	table->forgot = max(table->forgot, prod->noted + 1);
 	table->open->changes++;
 	kbr_producer_forget(table, prod);

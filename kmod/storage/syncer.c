@@ -224,6 +224,7 @@ static unsigned int kbr_syncer_begin(struct kbr_syncer *syncer, struct list_head
 
 	spin_lock_irq(&syncer->lock);
 	list_for_each_entry(target, &syncer->queue, node) {
+		WARN_ON_ONCE(target->busy || target->begun != target->ended);
 		waiters += target->waiters;
 		target->waiters = 0;
 		target->queued = false;

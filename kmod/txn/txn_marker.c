@@ -406,6 +406,7 @@ static int kbr_txn_step_locked(struct kbr_txn *txn)
 		return 1;
 	}
 	if (!err) {
+		WARN_ON_ONCE(txn->marked != txn->marks_count);
 		kbr_waiter_drop(&txn->waiter);
 		err = kbr_txn_complete_locked(txn);
 	}
