@@ -131,9 +131,9 @@ void kbr_client_refuse(const struct kbr_client *client, const char *without,
 	if (!kbr_client_uses_acls(client))
 		kbr_refuse(why, -EACCES, 0, "%s", without);
 	else if (!client->identity)
-		kbr_refuse(why, -ENOMEM, 0, "the broker has no memory to look into its ACLs");
+		kbr_refuse(why, -ENOMEM, 0, "the broker has no memory to check its ACLs");
 	else
-		kbr_refuse(why, -EACCES, 0, "the ACLs do not allow this to %.100s at %s",
+		kbr_refuse(why, -EACCES, 0, "the ACLs do not allow this for %.100s at %s",
 			   client->identity->principal, client->identity->host);
 }
 

@@ -280,7 +280,7 @@ int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why)
 		kbr_refuse(why, err, 0, KBR_ACLS_FILE " was written by a newer version of kbroker");
 	else if (err == -EBADMSG)
 		kbr_refuse(why, err, 0, KBR_ACLS_FILE
-			   " is damaged: restore it, or see kbroker-repair(8)");
+			   " is corrupt: restore it, or see kbroker-repair(8)");
 	else if (err != -ENOMEM)
 		kbr_refuse(why, err, 0, "cannot read " KBR_ACLS_FILE);
 	return err;

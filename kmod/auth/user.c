@@ -408,7 +408,7 @@ int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why)
 		return kbr_refuse(why, err, 0, "cannot read " KBR_USERS_FILE);
 	/* A NUL byte would hide the users after it from the parser. */
 	if (memchr(text, 0, len)) {
-		err = kbr_refuse(why, -EBADMSG, 0, KBR_USERS_FILE " is damaged: it has a zero byte");
+		err = kbr_refuse(why, -EBADMSG, 0, KBR_USERS_FILE " is corrupt: it has a zero byte");
 	} else {
 		down_write(&broker->users->lock);
 		err = kbr_users_parse(broker->users, text, why);

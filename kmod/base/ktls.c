@@ -28,7 +28,7 @@ int kbr_tls_claim(struct socket *sock, struct kbr_refusal *why)
 
 	if (!sk_is_inet(sk) || !sk_is_tcp(sk) || !kbr_tls_is_on(sk))
 		return kbr_refuse(why, -EINVAL, 0,
-				  "the socket is no TCP connection that the kernel encrypts and decrypts");
+				  "the socket is not a TCP connection with kernel TLS in both directions");
 	/* @sock is only a placeholder. No callback reads it, as the owner replaces it together with the callbacks. */
 	write_lock_bh(&sk->sk_callback_lock);
 	used = sk->sk_user_data;

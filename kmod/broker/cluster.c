@@ -302,7 +302,7 @@ int kbr_cluster_check_epoch(struct kbr_broker *broker, s64 epoch, struct kbr_ref
 				  "the broker epoch must not be negative");
 	if (epoch < known || (epoch == known && kbr_cluster_epoch(broker) < 0))
 		return kbr_refuse(why, -ESTALE, KBROKER_A_CLUSTER_BROKER_EPOCH,
-				  "broker epoch %lld is not above %lld, the broker's last epoch",
+				  "broker epoch %lld is not newer than %lld, the broker's last epoch",
 				  (long long)epoch, (long long)known);
 	return 0;
 }
@@ -392,7 +392,7 @@ int kbr_cluster_check_config(const struct kbr_broker_config *config, struct kbr_
 	/* A per-broker default would let the replicas of one topic differ in their cleanup policy. */
 	if (config->topic.log.compact)
 		return kbr_refuse(why, -EINVAL, 0,
-				  "log.cleanup.policy must be delete in a cluster; set cleanup.policy=compact for single topics instead");
+				  "log.cleanup.policy must be delete in a cluster; set cleanup.policy=compact for individual topics instead");
 	/*
 	 * The controller only knows the topics' own configs. It would elect a replica that
 	 * acknowledged records before they were on its disk, and then lost power.
@@ -400,7 +400,7 @@ int kbr_cluster_check_config(const struct kbr_broker_config *config, struct kbr_
 	if (!config->topic.flush_async)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
-			  "log.flush.policy must be sync in a cluster; set flush.policy=async for single topics instead");
+			  "log.flush.policy must be sync in a cluster; set flush.policy=async for individual topics instead");
 }
 
 /* ---- peers ---- */

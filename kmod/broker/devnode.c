@@ -46,7 +46,7 @@
 
 static char *kbr_minors_dir = "/var/lib";
 module_param_named(minors_dir, kbr_minors_dir, charp, 0444);
-MODULE_PARM_DESC(minors_dir, "directory of the file " KBR_MINORS_FILE ", which says where minor numbers continue");
+MODULE_PARM_DESC(minors_dir, "directory of the file " KBR_MINORS_FILE ", which stores the next minor number");
 
 static DEFINE_MUTEX(kbr_minors_lock);
 static u64 kbr_minors_count;
@@ -54,7 +54,7 @@ static u64 kbr_minors_mark;
 
 static void kbr_minors_warn(int err)
 {
-	pr_warn_once("cannot keep the mark of device numbers in %s/%s (%d); an old copy of a device node may reach another topic\n",
+	pr_warn_once("cannot save the next device number in %s/%s (%d); an old copy of a device node may open a different topic\n",
 		     kbr_minors_dir, KBR_MINORS_FILE, err);
 }
 

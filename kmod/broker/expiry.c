@@ -101,7 +101,7 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	/* Compare with other brokers for a limited time, or one slow clock would block retention forever. */
 	broker->compare_until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
 	if (now_ms - last_ms >= KBR_CLOCK_JUMP_MS)
-		pr_info("%s: was off for %lld seconds according to the clock; old records are deleted up to a day late, in case it is wrong\n",
+		pr_info("%s: the broker was down for %lld seconds according to the clock; in case the clock is wrong, old records are deleted up to a day late\n",
 			broker->name, div_s64(now_ms - last_ms, MSEC_PER_SEC));
 }
 

@@ -128,13 +128,13 @@ static void kbr_partition_report(const char *name, const struct kbr_partition *p
 	if (report->damaged_offset >= 0 && report->damaged_offset == report->cut_offset)
 		return;
 	if (report->damaged_offset >= 0 && report->journal.end == S64_MAX)
-		pr_err("%s: %s: may lack the journal's records from offset %lld on; stopped\n",
+		pr_err("%s: %s: records from the journal may be missing from offset %lld on; the partition is stopped\n",
 		       broker, name, report->damaged_offset);
 	else if (report->damaged_offset >= 0 && report->journal.end > report->damaged_offset)
-		pr_err("%s: %s: damaged at offset %lld, but synced up to %lld; stopped there\n",
+		pr_err("%s: %s: corrupt at offset %lld, but synced up to %lld; the partition is stopped there\n",
 		       broker, name, report->damaged_offset, report->journal.end);
 	else if (report->damaged_offset >= 0)
-		pr_err("%s: %s: damaged at offset %lld, although it was synced; the partition has stopped there\n",
+		pr_err("%s: %s: corrupt at offset %lld, although it was synced; the partition is stopped there\n",
 		       broker, name, report->damaged_offset);
 	else if (report->cut_bytes || report->removed_segments)
 		pr_info("%s: %s: recovered: read %llu bytes, removed %llu bytes of an incomplete batch at offset %lld, the log ends at %lld\n",
@@ -265,7 +265,7 @@ static void kbr_partition_repaired(struct kbr_partition *part)
 
 	if (hw > end && led) {
 		atomic64_add(hw - end, &broker->lost_records);
-		pr_err_ratelimited("%s: %s-%u: a failed sync has cost the acknowledged records %lld to %lld (flush.policy=async); continuing at offset %lld\n",
+		pr_err_ratelimited("%s: %s-%u: a failed sync lost the acknowledged records %lld to %lld (flush.policy=async); continuing at offset %lld\n",
 				   broker->name, part->topic->name, part->index, end, hw - 1, end);
 	} else {
 		pr_info_ratelimited("%s: %s-%u: repaired; continuing at offset %lld\n",
@@ -292,7 +292,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 	idx = srcu_read_lock(&broker->io);
 	if (kbr_topic_gone(part->topic) || kbr_partition_state(part) != KBR_PARTITION_REPAIRING)
 		goto out;
-	pr_err_ratelimited("%s: %s-%u: sync failed (%d); stopped while the unsynced records are cut off\n",
+	pr_err_ratelimited("%s: %s-%u: sync failed (%d); the partition is stopped while the unsynced records are truncated\n",
 			   broker->name, part->topic->name, part->index, READ_ONCE(part->error));
 	/* Give up the leadership first: followers must keep the records truncated here, and can lead meanwhile. */
 	kbr_replica_hand_over(part);
@@ -314,7 +314,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 	} else if (err == -EBADMSG) {
 		lost = READ_ONCE(part->log.flushed);
 		if (READ_ONCE(part->error) == -ESTALE)
-			pr_err("%s: %s: another program removed or shortened a segment; stopped\n",
+			pr_err("%s: %s: another program removed or shortened a segment; the partition is stopped\n",
 			       broker->name, part->log.name);
 		else
 			pr_err("%s: %s-%u: the disk lost synced records; stopped at offset %lld\n",
@@ -399,7 +399,7 @@ void kbr_partition_remove(struct kbr_partition *part)
 	kbr_partition_retire(part);
 	err = kbr_trash_drop(part, true);
 	if (err)
-		pr_warn_ratelimited("%s: %s-%u: failed to remove its files (%d); the next start tries again\n",
+		pr_warn_ratelimited("%s: %s-%u: failed to remove its files (%d); trying again at the next startup\n",
 				    broker->name, part->topic->name, part->index, err);
 	kbr_partition_set_state(part, KBR_PARTITION_REMOTE);
 	atomic_set(&broker->checkpoints_due, 1);
@@ -512,14 +512,14 @@ void kbr_partition_evict_damage(struct kbr_partition *part)
 	if (likely(damaged < 0) || end <= damaged || end > kbr_log_evictable(&part->log) ||
 	    READ_ONCE(part->log.stopped) || kbr_partition_raise_start(part, end, true))
 		return;
-	pr_info("%s: %s-%u: the records below offset %lld are now read from the remote storage; the partition goes on\n",
+	pr_info("%s: %s-%u: the records below offset %lld are now read from the remote storage; the partition stays online\n",
 		part->topic->broker->name, part->topic->name, part->index, end);
 	kbr_partition_raise(part);
 }
 
 void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
 {
-	pr_err("%s: %s-%u: found damage at offset %lld; the partition is stopped until the records up to offset %lld are deleted\n",
+	pr_err("%s: %s-%u: found corruption at offset %lld; the partition is stopped until the records up to offset %lld are deleted\n",
 	       part->topic->broker->name, part->topic->name, part->index, offset, end);
 	part->damaged_end = end;
 	kbr_partition_fail(part, -EBADMSG, offset);
@@ -534,7 +534,7 @@ void kbr_partition_note_damage(struct kbr_partition *part, s64 offset)
 	if (known >= kbr_log_start(&part->log) && known <= offset)
 		return;
 	WRITE_ONCE(part->flawed, offset);
-	pr_err_ratelimited("%s: %s-%u: found damage at offset %lld; the partition goes on\n",
+	pr_err_ratelimited("%s: %s-%u: found corruption at offset %lld; the partition stays online\n",
 			   part->topic->broker->name, part->topic->name, part->index, offset);
 }
 

@@ -76,7 +76,7 @@ static s64 kbr_partition_txn_in_doubt(struct kbr_partition *part, s64 producer_i
 void kbr_partition_txn_lost(struct kbr_partition *part, s64 producer_id, s64 first, s64 marker)
 {
 	kbr_partition_note_loss(part, first);
-	pr_warn("%s: %s-%u: aborted producer %lld at offsets %lld to %lld; it may have committed\n",
+	pr_warn("%s: %s-%u: aborted the transaction of producer %lld at offsets %lld to %lld; it may have committed\n",
 		part->topic->broker->name, part->topic->name, part->index, producer_id, first,
 		marker - 1);
 }

@@ -77,7 +77,7 @@ static void kbr_pause_expire(struct work_struct *work)
 {
 	struct kbr_pause *pause = container_of(to_delayed_work(work), struct kbr_pause, timer);
 
-	pr_info("%s: has not returned from its restart in time; calls of its devices fail\n",
+	pr_info("%s: the broker did not restart in time; system calls on its devices now fail\n",
 		pause->name);
 	kbr_pause_set(pause, KBR_PAUSE_LATE);
 }

@@ -665,11 +665,11 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 	kbr_replica_check_absent(part, state);
 	kbr_cluster_isr_drop(part);
 	if (unlikely(kbr_replica_may_replace_log(part, state))) {
-		pr_warn("%s: %s-%u: deleted the damaged log; copying it again from broker %d\n",
+		pr_warn("%s: %s-%u: deleted the corrupt log; copying it again from broker %d\n",
 			part->topic->broker->name, part->topic->name, part->index, state->leader);
 		err = kbr_replica_drop_lost(part);
 		if (err)
-			return kbr_refuse(why, err, 0, "%s-%u: cannot remove the damaged log",
+			return kbr_refuse(why, err, 0, "%s-%u: cannot remove the corrupt log",
 					  part->topic->name, part->index);
 	}
 	if (unlikely(kbr_replica_is_added_again(part, state))) {

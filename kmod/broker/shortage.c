@@ -33,7 +33,7 @@ bool kbr_shortage_note(struct kbr_broker *broker, enum kbr_shortage_kind kind)
 	atomic64_set(&shortage->last_ms, now ?: 1);
 	if (now >= until &&
 	    atomic64_try_cmpxchg(&shortage->quiet_until_ms, &until, now + KBR_SHORTAGE_QUIET_MS))
-		pr_warn("%s: clients have reached the limit %s; requests for more are refused\n",
+		pr_warn("%s: clients have reached the limit %s; requests that exceed it are refused\n",
 			broker->name, kbr_shortage_config(kind));
 	return false;
 }

@@ -613,7 +613,7 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 	if (!part)
 		return err;
 	if (answer->error == EBADMSG)
-		pr_err_ratelimited("%s: %s-%u: offsets %lld to %lld are missing or damaged in the remote storage\n",
+		pr_err_ratelimited("%s: %s-%u: offsets %lld to %lld are missing or corrupt in the remote storage\n",
 				   part->topic->broker->name, part->topic->name, part->index,
 				   answer->first, max(answer->end, 1LL) - 1);
 	kbr_tier_wake(part);

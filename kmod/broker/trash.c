@@ -333,7 +333,7 @@ int kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 	/* Some file systems only free the space after the directory is synced. */
 	e = kbr_dir_sync(broker->dir, "");
 	if (err || e)
-		pr_warn_ratelimited("%s: %s: failed to remove the files of the deleted topic or replica (%d); the next start tries again\n",
+		pr_warn_ratelimited("%s: %s: failed to remove the files of the deleted topic or replica (%d); trying again at the next startup\n",
 				    broker->name, kept->name, err ?: e);
 	kfree(kept);
 	return err ?: e;
@@ -342,7 +342,7 @@ int kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic)
 {
 	if (!kbr_journal_renew(&broker->env.journal))
-		pr_warn("%s: %s: the journal may keep its records while a failed log needs it\n",
+		pr_warn("%s: %s: the journal may still contain this topic's records, because a failed log needs the journal\n",
 			broker->name, topic);
 }
 
@@ -677,7 +677,7 @@ int kbr_trash_take(struct kbr_kept *kept, struct kbr_partition *part, bool open)
 		bytes = kbr_log_size(&part->log);
 		err = kbr_log_set_aside(&part->log, to);
 		if (!kbr_log_is_flushed(&part->log))
-			pr_warn_ratelimited("%s: %s: only the journal has its newest records; the other logs run without a journal until the next start\n",
+			pr_warn_ratelimited("%s: %s: its newest records exist only in the journal; the other logs run without a journal until the next startup\n",
 					    part->topic->broker->name, name);
 	} else {
 		err = kbr_dir_rename(dir, name, to);
@@ -807,22 +807,22 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	full = ret == -ENOSPC || ret == -EDQUOT;
 	/* Without an intact batch, a full disk is no reason to stop the partition. */
 	if (!intact && (ret >= 0 || full)) {
-		pr_warn("%s: %s: the last batch, at offset %lld, is incomplete or damaged; %s\n",
+		pr_warn("%s: %s: the last batch, at offset %lld, is incomplete or corrupt; %s\n",
 			broker, log, at, ret > 0 ? "set it aside" : "removed it");
 		if (part->topic->replication_factor == 1)
 			kbr_partition_note_loss(part, at);
 		return 0;
 	}
 	if (full) {
-		pr_warn("%s: %s: no space to set aside records %lld to %lld behind damage at offset %lld; free %llu MiB and 2 percent of the disk, or set the topic's file.delete.delay.ms to 0 to lose them, and start again\n",
+		pr_warn("%s: %s: no space to set aside records %lld to %lld after the corruption at offset %lld; free %llu MiB and 2 percent of the disk, or set the topic's file.delete.delay.ms to 0 to discard them, and restart the broker\n",
 			broker, log, first, last, at, (bytes >> 20) + 1);
 		return ret;
 	}
 	if (ret > 0)
-		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
+		pr_warn("%s: %s: truncated the log at the corruption at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
 			broker, log, at, first, last);
 	else if (!ret)
-		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since deleted records are not kept\n",
+		pr_warn("%s: %s: truncated the log at the corruption at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since deleted records are not kept\n",
 			broker, log, at, first, last);
 	return min(ret, 0);
 }

@@ -35,7 +35,7 @@ static struct cdev kbr_chardev;
 
 static unsigned int kbr_chardev_major;
 module_param_named(major, kbr_chardev_major, uint, 0444);
-MODULE_PARM_DESC(major, "major number of the devices; 0, the default, takes any free one");
+MODULE_PARM_DESC(major, "major number of the devices; 0, the default, selects any free one");
 
 /** kbr_open_detach() - end what a move or the last close must not leave behind at the broker */
 void kbr_open_detach(struct kbr_open *open)
@@ -792,7 +792,7 @@ static int kbr_chardev_take_major(dev_t *devt)
 		return 0;
 	err = alloc_chrdev_region(devt, 0, KBR_CHARDEV_MINORS, "kbroker");
 	if (!err && kbr_chardev_major)
-		pr_warn("cannot use major number %u (%d); using %u, which the device rules of containers must name\n",
+		pr_warn("cannot use major number %u (%d); using %u instead, so update the device rules of containers\n",
 			kbr_chardev_major, refused, MAJOR(*devt));
 	return err;
 }

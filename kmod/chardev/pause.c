@@ -27,7 +27,7 @@ static const struct kernel_param_ops kbr_writers_wait_ops = {
 
 module_param_cb(writers_wait, &kbr_writers_wait_ops, &kbr_writers_wait, 0644);
 MODULE_PARM_DESC(writers_wait,
-		 "open writers wait for a stopped broker to return; N ends such waits, to unload the module");
+		 "whether writers with open devices wait for a stopped broker to restart; N ends such waits, so that the module can be unloaded");
 
 /** kbr_open_wait_moved() - the slow path of kbr_open_enter() */
 void kbr_open_wait_moved(struct kbr_open *open)

@@ -463,7 +463,7 @@ static bool kbr_regex_open(struct kbr_regex_parser *p)
 	if (!group)
 		return true;
 	if (p->depth == KBR_REGEX_DEPTH_MAX)
-		return kbr_regex_fail(p, "too many groups inside each other");
+		return kbr_regex_fail(p, "too many nested groups");
 	p->groups[p->depth++] = (struct kbr_regex_group) {
 		.start = p->regex->count, .branch = p->regex->count, .fold = fold,
 	};

@@ -22,7 +22,7 @@
 
 static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
 	[KBR_FAULT_NONE] = "the batch is valid",
-	[KBR_FAULT_CUT] = "the batch is shorter than its length field says",
+	[KBR_FAULT_CUT] = "the batch is shorter than its length field specifies",
 	[KBR_FAULT_LENGTH] = "the batch's length field is not valid",
 	[KBR_FAULT_MAGIC] = "the batch does not have record format 2",
 	[KBR_FAULT_CRC] = "the batch's checksum is wrong",
@@ -30,7 +30,7 @@ static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
 	[KBR_FAULT_SEGMENT] = "the batch is larger than segment.bytes",
 	[KBR_FAULT_ATTRIBUTES] = "the batch has attributes that a producer may not set",
 	[KBR_FAULT_CODEC] = "the batch's compression codec is unknown",
-	[KBR_FAULT_UNPACK] = "the compressed records are damaged",
+	[KBR_FAULT_UNPACK] = "the compressed records are corrupt",
 	[KBR_FAULT_BOMB] = "the compressed records are too large when decompressed",
 	[KBR_FAULT_BASE_OFFSET] = "the base offset of a new batch must be 0",
 	[KBR_FAULT_COUNT] = "the record count does not match the last offset delta",

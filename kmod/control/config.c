@@ -1072,7 +1072,7 @@ int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_c
 	}
 	if (config->topic.unclean_election || config->topic.log.tiered)
 		return kbr_refuse(why, -EOPNOTSUPP, 0,
-				  "config %s can be true for single topics only, not for a broker",
+				  "config %s can be true for individual topics only, not for a broker",
 				  config->topic.log.tiered ? "remote.storage.enable" :
 							     "unclean.leader.election.enable");
 	return 0;
@@ -1185,7 +1185,7 @@ int kbr_broker_config_check_memory(const char *name, const char *text, struct kb
 	if (value <= most)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
-			  "with this machine's memory, a client can set %s to at most %lld; 'kbroker broker alter' sets more",
+			  "with this machine's memory, a client can set %s to at most %lld; use 'kbroker broker alter' for a higher value",
 			  name, (long long)most);
 }
 

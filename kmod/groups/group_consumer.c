@@ -584,7 +584,7 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	if (group->kind == KBR_GROUP_CLASSIC) {
 		/* Check the size first: a conversion for a refused member would cause a needless rebalance. */
-		*why = "the group has group.max.size members";
+		*why = "the group has reached group.max.size members";
 		if (group->members_count >= kbr_consumer_size_max(group) &&
 		    !kbr_group_member_find_instance(group, &beat->instance_id))
 			return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
@@ -606,7 +606,7 @@ static s16 kbr_consumer_check_epoch(const struct kbr_group_member *member,
 	    (beat->epoch < ext->epoch && beat->epoch == ext->previous_epoch && beat->owned_known &&
 	     kbr_group_parts_within(&beat->owned, &ext->assigned)))
 		return 0;
-	*why = "the member has another epoch: it must give up its partitions and join again";
+	*why = "the member epoch does not match: the member must abandon its partitions and rejoin";
 	return KBR_KAFKA_FENCED_MEMBER_EPOCH;
 }
 
@@ -660,7 +660,7 @@ static s16 kbr_consumer_identify(struct kbr_group *group, const struct kbr_consu
 	bool join = beat->epoch == KBR_CONSUMER_JOIN;
 
 	if (kbr_devsets_have_id_locked(group, &beat->member_id)) {
-		*why = "this member id stands for open devices";
+		*why = "this member id is reserved for open devices";
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	}
 	if (join && beat->instance_id.len >= 0)

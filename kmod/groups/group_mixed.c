@@ -182,7 +182,7 @@ s16 kbr_consumer_convert_locked(struct kbr_group *group, s64 now, const char **w
 	struct kbr_group_member *member;
 	int err = 0;
 
-	*why = "the group's members are no consumers, or use an assignor of their own";
+	*why = "the group's members are not consumers, or use a custom assignor";
 	if (!kbr_str_equal(&group->protocol_type, "consumer"))
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	if (group->members_count >= KBR_CONSUMER_MEMBERS_MAX) {

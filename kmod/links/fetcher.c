@@ -327,7 +327,7 @@ static int kbr_fetcher_connected(struct kbr_broker *broker, u64 id, struct socke
 	if (taken)
 		return 0;
 unwanted:
-	return kbr_refuse(why, -ENOENT, 0, "the broker does not wait for connection %llu", id);
+	return kbr_refuse(why, -ENOENT, 0, "the broker is not waiting for connection %llu", id);
 }
 
 /* Have the next Fetch tell the leader up to which offset @part is now on disk. Not from interrupt context. */

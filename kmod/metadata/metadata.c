@@ -278,7 +278,7 @@ int kbr_metadata_set_aside(struct kbr_broker *broker, struct kbr_log_rest *rest)
 	if (err)
 		kbr_log_discard_unopened(broker->dir, name);
 	else
-		pr_warn("%s: %s: the log ends at damage at offset %lld; the changes of topics and configs behind it are set aside in %s\n",
+		pr_warn("%s: %s: truncated the log at the corruption at offset %lld; later changes to topics and configs are set aside in %s\n",
 			broker->name, KBR_METADATA_DIR, rest->from.offset, name);
 	return err;
 }
@@ -300,7 +300,7 @@ static int kbr_metadata_open_log(struct kbr_broker *broker, bool clean, s64 reco
 	if (report.damaged_offset >= 0) {
 		kbr_log_abandon(&meta->log);
 		return kbr_refuse(why, -EBADMSG, 0,
-				  "%s is damaged at offset %lld, although it was synced: the broker's topics are unknown",
+				  "%s is corrupt at offset %lld, although it was synced: the broker's topics are unknown",
 				  KBR_METADATA_DIR, report.damaged_offset);
 	}
 	if (!clean || meta->log.epoch < 0)
@@ -346,7 +346,7 @@ static int kbr_metadata_replace(struct kbr_broker *broker, s64 base, struct kbr_
 				     kbr_metadata_topic_id, &meta->config, base);
 	if (err)
 		return err;
-	pr_warn("%s: %s: damaged, missing or outdated; taking the topics from the cluster\n",
+	pr_warn("%s: %s: corrupt, missing or outdated; restoring the topics from the cluster\n",
 		broker->name, KBR_METADATA_DIR);
 	why->text[0] = '\0';
 	meta->doubt = true;
@@ -365,7 +365,7 @@ static int kbr_metadata_load(struct kbr_metadata_replay *replay, s64 synced)
 	/* A log that begins above 0 was rewritten, and a rewrite ends with the broker's record. */
 	if (!err && (kbr_log_end(log) < synced ||
 		     ((synced || kbr_log_start(log)) && !replay->has_own)))
-		err = kbr_refuse(replay->why, -EBADMSG, 0, "%s is damaged: it has lost its end",
+		err = kbr_refuse(replay->why, -EBADMSG, 0, "%s is corrupt: its end is missing",
 				 KBR_METADATA_DIR);
 	if (err && !replay->why->text[0])
 		kbr_refuse(replay->why, err, 0, "cannot read %s", KBR_METADATA_DIR);
@@ -479,7 +479,7 @@ static int kbr_metadata_append(struct kbr_broker *broker, struct kbr_batch_build
 	err = kbr_metadata_sync(broker);
 	if (!err)
 		return 0;
-	pr_err("%s: %s: sync failed (%d); cutting off the unsynced change\n", broker->name, KBR_METADATA_DIR, err);
+	pr_err("%s: %s: sync failed (%d); truncating the unsynced change\n", broker->name, KBR_METADATA_DIR, err);
 	if (kbr_metadata_repair(broker))
 		meta->doubt = true;
 	return err;
@@ -554,7 +554,7 @@ int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
 	kbr_metadata_seal(broker);
 	while ((remains = kbr_trash_pull_dir(broker, KBR_METADATA_TOPIC, KBR_METADATA_REMAINS)))
 		kbr_trash_remove(broker, remains);
-	pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
+	pr_warn("%s: %s was changed or removed while the broker was running; wrote it again\n",
 		broker->name, KBR_METADATA_DIR);
 	return 0;
 }

@@ -404,7 +404,7 @@ int kbroker_nl_peer_get_doit(struct sk_buff *skb, struct genl_info *info)
 	if (!err)
 		return kbr_nl_reply(info, kbr_nl_peer_fill_stats, &known);
 	NL_SET_ERR_MSG_ATTR(info->extack, info->attrs[KBROKER_A_PEER_ID],
-			    "the broker knows no other broker with this id");
+			    "no other broker with this id is known");
 	return err;
 }
 

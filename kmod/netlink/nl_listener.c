@@ -222,7 +222,7 @@ static int kbr_nl_listener_get_unix_users(struct nlattr **attrs, struct kbr_list
 	if (attrs[KBROKER_A_LISTENER_UID] || attrs[KBROKER_A_LISTENER_GID] ||
 	    attrs[KBROKER_A_LISTENER_SASL] || attrs[KBROKER_A_LISTENER_CERTIFICATE])
 		return kbr_nl_refuse(extack, flag, -EINVAL,
-				     "unix-users excludes TLS, SASL, uid and gid");
+				     "unix-users cannot be combined with TLS, SASL, uid or gid");
 	if (kbr_listener_is_exposed(params))
 		return kbr_nl_refuse(extack, flag, -EINVAL,
 				     "unix-users needs a loopback address, such as 127.0.0.1");

@@ -101,7 +101,7 @@ static struct kbr_txn *kbr_nl_txn_find(struct genl_info *info, struct kbr_txn_in
 	if (code == KBR_KAFKA_NOT_COORDINATOR && !kbr_txns_coordinator(broker, &id, &node) &&
 	    node != READ_ONCE(broker->id))
 		*err = kbr_nl_refuse(info->extack, attr, -EREMOTE,
-				     "broker %d coordinates this transactional id: ask it", node);
+				     "broker %d coordinates this transactional id: ask that broker", node);
 	else if (code == KBR_KAFKA_NOT_COORDINATOR || code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE ||
 		 code == KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		*err = kbr_nl_refuse(info->extack, attr, -EAGAIN,

@@ -72,7 +72,7 @@ static int kbr_acl_find_entries(struct kbr_broker *broker, struct kbr_acl_entrie
 		;
 	if (entries->err == -E2BIG)
 		return kbr_refuse(why, -E2BIG, 0,
-				  "these are too many ACLs for one request: %s them in several steps",
+				  "too many ACLs for one request: %s them in several steps",
 				  change->remove ? "delete" : "create");
 	return entries->err ?: entries->list->count ? 0 : kbr_refuse(why, -ENOENT, 0, "there is no such ACL");
 }

@@ -753,7 +753,7 @@ static int kbr_broker_reboot(struct notifier_block *nb, unsigned long action, vo
 		kbr_broker_put(broker);
 	}
 	if (!kbr_brokers_wait_stopped(KBR_REBOOT_WAIT))
-		pr_warn("a broker did not stop in time; its next start recovers the logs\n");
+		pr_warn("a broker did not stop in time; its logs will be recovered at the next startup\n");
 	return NOTIFY_DONE;
 }
 

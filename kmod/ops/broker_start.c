@@ -427,15 +427,15 @@ static int kbr_start_replay_journal(struct kbr_broker *broker, struct kbr_journa
 	if (report.err == -ENOSPC && kbr_reserve_ease_replay(broker))
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	if (report.err)
-		pr_err("%s: cannot replay the journal (%d); %s, and start again\n", broker->name,
-		       report.err, report.err == -ENOSPC ? "free some disk space" : "correct that");
+		pr_err("%s: cannot replay the journal (%d); %s, and restart the broker\n",
+		       broker->name, report.err, report.err == -ENOSPC ? "free space" : "fix it");
 	if (report.damaged)
-		pr_err("%s: the journal is damaged or missing\n", broker->name);
+		pr_err("%s: the journal is corrupt or missing\n", broker->name);
 	if (report.stale)
-		pr_warn("%s: %u marker files of the journal are of another time; not replayed\n",
+		pr_warn("%s: %u marker files of the journal are from a different copy of the directory; not replayed\n",
 			broker->name, report.stale);
 	if (report.torn)
-		pr_warn("%s: the journal's last write, for %u logs, is incomplete or damaged\n",
+		pr_warn("%s: the journal's last write, for %u logs, is incomplete or corrupt\n",
 			broker->name, report.torn);
 	if (report.logs && !report.err)
 		pr_info("%s: replayed the journal: wrote %llu bytes to the segments of %u logs\n", broker->name,

@@ -66,7 +66,7 @@ static void kbr_stop_close_logs(struct kbr_stop_logs *logs)
 		if (!errs[i])
 			continue;
 		part = container_of(logs->log[i], struct kbr_partition, log);
-		pr_err("%s: %s-%u: failed to close the log cleanly (%d); the next start recovers it\n",
+		pr_err("%s: %s-%u: failed to close the log cleanly (%d); it will be recovered at the next startup\n",
 		       logs->broker->name, part->topic->name, part->index, errs[i]);
 		logs->err = logs->err ?: errs[i];
 		/* A damaged log has been reported, and its repair needs this stop. */
@@ -187,8 +187,8 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 		err = kbr_broker_dir_put_marker(broker, max(kbr_cluster_epoch(broker),
 							    broker->previous_epoch));
 	if (clean && err)
-		pr_warn("%s: failed to stop cleanly (%d); the next start recovers the logs\n", broker->name,
-			err);
+		pr_warn("%s: failed to stop cleanly (%d); the logs will be recovered at the next startup\n",
+			broker->name, err);
 	kbr_stop_drop_topics(broker);
 	if (broker->lock_file)
 		kbr_file_close(broker->lock_file);
@@ -230,7 +230,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 		/* With -ENOENT the whole directory is gone, so there is nothing to repair. */
 		if (op && !err && lost && lost != -ENOENT)
 			err = kbr_refuse(&op->why, -EBADMSG, 0,
-					 "it has stopped, but could not restore its damaged files");
+					 "it has stopped, but could not restore its corrupt files");
 		kbr_broker_set_state(broker, KBR_BROKER_STOPPED);
 		pr_info("%s: %s\n", broker->name, clean ? "stopped" : "stopped without a final sync");
 		kbr_broker_unpublish(broker);

@@ -215,7 +215,7 @@ void kbr_start_delete_leftovers(struct kbr_broker *broker)
 
 	/* The start can continue, because the leftovers' names cannot collide with a partition's. */
 	if (err)
-		pr_warn("%s: failed to finish earlier deletions (%d); the next start tries again\n",
+		pr_warn("%s: failed to finish earlier deletions (%d); trying again at the next startup\n",
 			broker->name, err);
 }
 
@@ -352,7 +352,7 @@ static int kbr_stray_guess(struct kbr_stray_scan *scan)
 		err = kbr_stray_guess_topic(scan, stray);
 		if (err)
 			return kbr_refuse(scan->why, err, 0,
-					  "%s-0 is damaged, and the topic of %.80s is unknown",
+					  "%s-0 is corrupt, and the topic of %.80s is unknown",
 					  KBR_METADATA_TOPIC, stray->name);
 		cond_resched();
 	}

@@ -189,7 +189,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	/* If the sync has failed, the next leader may never learn of the new start. */
 	if (kbr_topic_deletes_elsewhere(part))
 		return kbr_refuse(why, offset < 0 ? -ETIMEDOUT : -EREMOTE, 0,
-				  "%s-%u lost its leader meanwhile; check where the log begins",
+				  "%s-%u lost its leader during the request; check its log start offset",
 				  part->topic->name, part->index);
 	return 0;
 }
@@ -305,7 +305,7 @@ static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offs
 
 	if (perhaps)
 		return kbr_refuse(why, -ECONNRESET, 0,
-				  "broker %d, the leader of %s-%u, did not confirm the deletion; check where the log begins",
+				  "broker %d, the leader of %s-%u, did not confirm the deletion; check the log start offset",
 				  peer, topic, part->index);
 	if (code == KBR_KAFKA_NOT_CONTROLLER || code == KBR_KAFKA_TIMED_OUT)
 		err = -EAGAIN;		/* the leader is stopping or overloaded */

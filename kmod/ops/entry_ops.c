@@ -139,7 +139,7 @@ static int kbr_entry_apply(struct kbr_broker *broker, const char *name, char *va
 			break;
 	if (i == ARRAY_SIZE(kbr_entry_kinds))
 		err = kbr_refuse(why, -EOPNOTSUPP, 0,
-				 "this module does not know entries of the kind \"%.40s\"", kind);
+				 "this module does not support entries of the kind \"%.40s\"", kind);
 	else
 		err = rest ? kbr_entry_kinds[i].set(broker, rest, value) : -EBADMSG;
 	if (!err)
@@ -404,7 +404,7 @@ static int kbr_entries_skip_head(char **text, size_t len, struct kbr_refusal *wh
 damaged:
 	return kbr_refuse(why, -EBADMSG, 0,
 			  KBR_ENTRIES_FILE
-			  " is damaged: restore it, or see kbroker-repair(8)");
+			  " is corrupt: restore it, or see kbroker-repair(8)");
 }
 
 static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, struct kbr_refusal *why)

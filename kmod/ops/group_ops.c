@@ -139,7 +139,7 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 		return kbr_refuse(why, -ENOSPC, 0,
 				  "the broker's groups already use all the memory that group.memory.max.bytes allows");
 	default:
-		return kbr_refuse(why, -EIO, 0, "failed to write to %s (Kafka's error %d)",
+		return kbr_refuse(why, -EIO, 0, "failed to write to %s (Kafka error %d)",
 				  KBR_OFFSETS_TOPIC, code);
 	}
 }
@@ -343,7 +343,7 @@ static int kbr_group_share_here(struct kbr_task *task)
 	kbr_group_wait_drop(&wait);
 	kbr_group_put(group);
 	if (code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
-		return kbr_refuse(&task->op->why, -ENOENT, 0, "group %.80s is no share group", todo->name);
+		return kbr_refuse(&task->op->why, -ENOENT, 0, "group %.80s is not a share group", todo->name);
 	return kbr_group_refuse(task->broker, &task->op->why, code, todo->name) ?: kbr_group_task_result(todo);
 }
 
@@ -378,7 +378,7 @@ static int kbr_group_there_refuse(struct kbr_group_task *todo, int err)
 	case -ETIMEDOUT:
 	case -ECONNRESET:
 		return kbr_refuse(why, -ETIMEDOUT, 0,
-				  "the coordinator of group %.80s did not answer; the change may have been made or not",
+				  "the coordinator of group %.80s did not answer; the change may or may not have been made",
 				  todo->name);
 	default:
 		return err;

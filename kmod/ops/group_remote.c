@@ -74,7 +74,7 @@ static int kbr_group_page_refuse(struct kbr_broker *broker, bool here, s16 code,
 		return kbr_refuse(why, here ? -ENODEV : -EAGAIN, 0,
 				  "the %s cannot show groups now", here ? "broker" : "coordinator");
 	default:
-		return kbr_refuse(why, -EIO, 0, "the coordinator returned Kafka's error %d", code);
+		return kbr_refuse(why, -EIO, 0, "the coordinator returned Kafka error %d", code);
 	}
 }
 

@@ -110,7 +110,7 @@ static int kbr_losses_end_orphan(struct kbr_partition *part, const struct kbr_pr
 		kbr_partition_txn_lost(part, view->id, view->txn_first, p.last_offset);
 		return 0;
 	}
-	pr_warn("%s: %s-%u: the transaction of producer %lld from offset %lld has lost its end; %s it\n",
+	pr_warn("%s: %s-%u: the transaction of producer %lld from offset %lld has lost its end marker; %s it\n",
 		part->topic->broker->name, part->topic->name, part->index, view->id,
 		view->txn_first, marker.commit ? "committed" : "aborted");
 	return 0;

@@ -85,7 +85,7 @@ static int kbr_own_file_restore(struct kbr_broker *broker, unsigned int i, bool 
 	if (err == -ENOSPC && file->vital && kbr_reserve_spend(broker))
 		err = file->write(broker);
 	if (!err)
-		pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
+		pr_warn("%s: %s was changed or removed while the broker was running; wrote it again\n",
 			broker->name, file->path);
 	return file->vital && (fault == -ENOENT || fault == -EBADMSG) ? err : 0;
 }
@@ -101,7 +101,7 @@ int kbr_own_files_restore(struct kbr_broker *broker, bool stopping)
 	}
 	kbr_broker_dir_store_level(broker);
 	if (err && !broker->own_files_lost)
-		pr_err("%s: cannot restore the broker's removed or damaged files (%d)\n",
+		pr_err("%s: cannot restore the broker's removed or corrupt files (%d)\n",
 		       broker->name, err);
 	broker->own_files_lost = err;
 	return err;

@@ -33,7 +33,7 @@ static int kbr_start_take_copy(struct kbr_broker *broker)
 		return -ENOMEM;
 	newer = kbr_offset_table_serial(copy) > kbr_offset_table_serial(start->starts);
 	if (newer) {
-		pr_warn("%s: %s is damaged, missing or outdated; using its copy\n", broker->name,
+		pr_warn("%s: %s is corrupt, missing or outdated; using its copy\n", broker->name,
 			KBR_START_CHECKPOINT);
 		swap(start->starts, copy);
 	}
@@ -58,7 +58,7 @@ int kbr_start_read_table(struct kbr_broker *broker, const char *path,
 	}
 	if (err != -EBADMSG)
 		return err;
-	pr_warn("%s: %s is damaged or missing; taking its offsets from the logs\n", broker->name,
+	pr_warn("%s: %s is corrupt or missing; rebuilding its offsets from the logs\n", broker->name,
 		path);
 	return 0;
 }
@@ -102,7 +102,7 @@ int kbr_start_check_topics(struct kbr_broker *broker, struct kbr_refusal *why)
 	if (kbr_log_size(broker->metadata_log) || kbr_cluster_is_member(broker) ||
 	    !kbr_broker_dir_has_partitions(broker))
 		return 0;
-	return kbr_refuse(why, -EBADMSG, 0, "%s-0 is damaged: it is empty, but partitions exist",
+	return kbr_refuse(why, -EBADMSG, 0, "%s-0 is corrupt: it is empty, but partitions exist",
 			  KBR_METADATA_TOPIC);
 }
 
@@ -117,7 +117,7 @@ int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_checkpoint_private_check(broker->dir, files[i], strict);
 		if (err == -EBADMSG)
 			kbr_refuse(why, err, 0,
-				   "%s is damaged or outdated: see kbroker-repair(8)",
+				   "%s is corrupt or outdated: see kbroker-repair(8)",
 				   files[i]);
 	}
 	return err;

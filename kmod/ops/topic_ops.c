@@ -471,7 +471,7 @@ static void kbr_topic_remove_logs(struct kbr_topic *topic, struct kbr_partition_
 		kbr_partition_set_opened(part, false);
 		err = kbr_trash_take(kept, part, open);
 		if (err)
-			pr_warn_ratelimited("%s: %s-%u: failed to remove its files (%d); the next start tries again\n",
+			pr_warn_ratelimited("%s: %s-%u: failed to remove its files (%d); trying again at the next startup\n",
 					    topic->broker->name, topic->name, i, err);
 		kbr_partition_set_state(part, KBR_PARTITION_DELETED);
 	}
@@ -548,7 +548,7 @@ static int kbr_topic_restore_logs(struct kbr_topic *topic, const struct kbr_topi
 		if (!err && READ_ONCE(broker->give_up))
 			err = -ECANCELED;
 		if (err)
-			kbr_refuse(&op->why, err, 0, "cannot bring back partition %u of %s", i,
+			kbr_refuse(&op->why, err, 0, "cannot restore partition %u of %s", i,
 				   topic->name);
 		else if (!((i + 1) % KBR_TOPIC_PROGRESS_STEP))
 			kbr_op_progress(op, i + 1, count);
@@ -735,7 +735,7 @@ static int kbr_topic_check_hold(const struct kbr_topic_config *config, bool deci
 	if (decided || !config->log.hold || !config->log.compact)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
-			  "a topic cannot have both cleanup.policy=compact and %s, because compaction waits for no group",
+			  "a topic cannot have both cleanup.policy=compact and %s, because compaction does not wait for groups",
 			  KBR_HOLD_GROUPS);
 }
 

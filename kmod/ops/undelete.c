@@ -70,7 +70,7 @@ static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, 
 		return -ENOMEM;
 	err = kbr_kept_read(broker, kept->key, record);
 	if (err) {
-		kbr_refuse(&op->why, err, 0, "cannot read what is stored about deleted topic %s",
+		kbr_refuse(&op->why, err, 0, "cannot read the metadata of deleted topic %s",
 			   kept->name);
 	} else {
 		record->topic.name = as;

@@ -225,7 +225,7 @@ void kbr_upkeep_checkpoint_work(struct work_struct *work)
 	/* A repair may have failed to save the epoch, so retry here. */
 	err = kbr_broker_save_epoch(broker) ?: err;
 	if (err)
-		pr_warn_ratelimited("%s: cannot write the offset checkpoints (%d); a start after a crash takes longer\n",
+		pr_warn_ratelimited("%s: cannot write the offset checkpoints (%d); recovery after a crash will take longer\n",
 				    broker->name, err);
 }
 

@@ -145,7 +145,7 @@ int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why)
 	    READ_ONCE(kbr_request_broker(req)->knet->ops_held_all) < KBR_ADMIN_OPS_ALL_MAX)
 		return 0;
 	return kbr_refuse(why, -EBUSY, 0,
-			  "the change was not started: too many earlier ones have not finished; try again");
+			  "the change was not started: too many earlier changes have not finished; try again");
 }
 
 s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why)

@@ -187,7 +187,7 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 	if (kbr_access_uses_acls(conn->server->broker) && READ_ONCE(conn->peer_id) < 0 &&
 	    !kbr_entries_known(conn->server->broker))
 		return kbr_entries_check_level(conn->server->broker, NULL) ?
-			"without 'kbroker cluster upgrade' the broker has no ACLs to look at" :
+			"the broker has no ACLs until 'kbroker cluster upgrade' is run" :
 			"the controller has not sent the cluster's ACLs yet";
 	/*
 	 * Refuse until the mappings from principals to Unix users are known: the certificate's name may map to a user

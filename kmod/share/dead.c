@@ -176,7 +176,7 @@ static const char *kbr_dead_reason(int err)
 	case -ENOENT:
 		return "it does not exist; create it, or set errors.deadletterqueue.auto.create.topics.enable";
 	case -EACCES:
-		return "its owner, group or mode lets more users read than the jobs' topic does; try mode 0600";
+		return "its owner, group or mode allows more readers than the topic of the jobs does; try mode 0600";
 	case -ELOOP:
 		return "it is the topic of the jobs";
 	case -EOPNOTSUPP:

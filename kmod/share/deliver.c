@@ -432,7 +432,7 @@ void kbr_share_part_recover(struct kbr_queue *queue, struct kbr_share_part *sp)
 	if (!kbr_share_part_relock(queue, sp, token))
 		goto out;
 	if (lost) {
-		pr_err_ratelimited("%s: %s-%u: no replica can read offsets %lld to %lld; share group %*pE gives them up\n",
+		pr_err_ratelimited("%s: %s-%u: no replica can read offsets %lld to %lld; share group %*pE abandons these jobs\n",
 				   queue->topic->broker->name, queue->topic->name, sp->part->index, offset,
 				   pos.offset - 1, queue->group.len, queue->group.at);
 		sp->paused = false;

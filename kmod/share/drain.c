@@ -114,6 +114,6 @@ void kbr_shares_drain(struct kbr_broker *broker)
 		if (kbr_broker_state(broker) != KBR_BROKER_RUNNING || !kbr_shares_busy(broker))
 			return;
 	}
-	pr_info("%s: group.share.drain.timeout.ms is over; jobs that are still held will be delivered again\n",
+	pr_info("%s: group.share.drain.timeout.ms has expired; jobs that are still held will be delivered again\n",
 		broker->name);
 }

@@ -465,7 +465,7 @@ static void kbr_share_part_watch(struct kbr_queue *queue, struct kbr_share_part 
 	if (sp->stalled || !sp->stall_at || (queue->now < sp->stall_at && sp->store_err != -ENOSPC))
 		return;
 	sp->stalled = true;
-	pr_warn_ratelimited("%s: %s-%u: cannot store the jobs of share group %*pE (%d); delivering none until that works\n",
+	pr_warn_ratelimited("%s: %s-%u: cannot store the jobs of share group %*pE (%d); delivery is paused until they can be stored\n",
 			    queue->topic->broker->name, queue->topic->name, sp->part->index,
 			    queue->group.len, queue->group.at, sp->store_err ?: -ETIMEDOUT);
 }

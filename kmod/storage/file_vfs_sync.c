@@ -60,7 +60,7 @@ static bool kbr_vfs_has_plain_options(struct super_block *sb)
 		option[strcspn(option, "=")] = '\0';
 		plain = !*option || match_string(kbr_vfs_plain_options, ARRAY_SIZE(kbr_vfs_plain_options), option) >= 0;
 		if (!plain)
-			pr_info("%s has the mount option %s, so each of its files is synced by itself\n",
+			pr_info("%s has the mount option %s, so each of its files is synced separately\n",
 				sb->s_id, option);
 	}
 	kfree(text.buf);

@@ -24,7 +24,7 @@ static s16 kbr_share_member_enter(struct kbr_group *group, const struct kbr_cons
 		if (beat->epoch <= KBR_CONSUMER_JOIN || beat->epoch == member->epoch ||
 		    beat->epoch == member->previous_epoch)
 			return 0;
-		*why = "the member has another epoch: it must join again";
+		*why = "the member epoch does not match: the member must rejoin";
 		return KBR_KAFKA_FENCED_MEMBER_EPOCH;
 	}
 	if (beat->epoch != KBR_CONSUMER_JOIN) {
@@ -32,7 +32,7 @@ static s16 kbr_share_member_enter(struct kbr_group *group, const struct kbr_cons
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	}
 	if (share->members_count >= READ_ONCE(group->groups->broker->config.share_max_size)) {
-		*why = "the group has group.share.max.size members";
+		*why = "the group has reached group.share.max.size members";
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
 	member = kbr_group_mem_alloc(group, sizeof(*member), 0);

@@ -17,7 +17,7 @@
 #define KBR_KAFKA_OPERATION_MAX	14
 
 #define KBR_NO_ACLS \
-	"authorizer.class.name is not set: a topic's owner, group and mode decide who may use it"
+	"authorizer.class.name is not set: access is controlled by each topic's owner, group and mode"
 
 /* Read an ACL or, with @filter, an ACL filter, whose strings may be null. */
 static void kbr_acls_get(struct kbr_wire_reader *r, bool filter, struct kbr_acl *acl)

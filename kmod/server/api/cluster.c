@@ -119,7 +119,7 @@ static void kbr_quorum_put_partition(struct kbr_request *req, s32 index, bool kn
 	if (known && !index) {
 		leader = info.state == KBR_CLUSTER_STANDALONE ? broker->id : info.controller;
 		kbr_quorum_put_error(req, leader < 0 ? KBR_KAFKA_LEADER_NOT_AVAILABLE : 0,
-				     "this broker knows of no controller; see kbroker cluster status");
+				     "no controller is known to this broker; see kbroker cluster status");
 	} else {
 		kbr_quorum_put_error(req, KBR_KAFKA_UNKNOWN_TOPIC, "ask only for " KBR_METADATA_TOPIC "-0");
 	}

@@ -826,7 +826,7 @@ static s16 kbr_alter_find(struct kbr_request *req, struct kbr_admin *admin,
 		return kbr_configs_bad_type(req, admin->type, why);
 	if (!admin->name.len)
 		return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0,
-				  "name a topic; the defaults for topics are configs of brokers");
+				  "specify a topic; the defaults for topics are broker configs");
 	*topic = kbr_admin_find(req, admin, &code, why);
 	return code;
 }

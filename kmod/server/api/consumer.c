@@ -144,20 +144,20 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 	else if (!beat->rack.len)
 		*why = "the rack id is empty";
 	else if (join && beat->rebalance_timeout_ms < 0)
-		*why = "a member that joins must give its rebalance timeout";
+		*why = "a joining member must specify its rebalance timeout";
 	else if (join && !shares && (!beat->owned_known || beat->owned.count))
-		*why = "a member that joins must have no partitions";
+		*why = "a joining member must have no partitions";
 	else if (join && (shares ? beat->names_count <= 0 : beat->names_count < 0 && beat->regex.len < 0))
-		*why = "a member that joins must give its subscription";
+		*why = "a joining member must specify its subscription";
 	else if (beat->epoch == KBR_CONSUMER_AWAY && beat->instance_id.len < 0)
-		*why = "only a static member can leave for a time";
+		*why = "only a static member can leave temporarily";
 	else if (beat->epoch < KBR_CONSUMER_AWAY)
 		*why = "the member epoch is not valid";
 	if (*why)
 		return KBR_KAFKA_INVALID_REQUEST;
 	if (beat->assignor.len >= 0 &&
 	    !kbr_beat_knows_assignor(kbr_request_broker(req), &beat->assignor)) {
-		*why = "the broker has the assignors uniform and range, unless group.consumer.assignors leaves one out";
+		*why = "the supported assignors are uniform and range, unless group.consumer.assignors omits one";
 		return KBR_KAFKA_UNSUPPORTED_ASSIGNOR;
 	}
 	return 0;

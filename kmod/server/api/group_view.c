@@ -22,7 +22,7 @@ static enum kbr_request_state kbr_group_view_start(struct kbr_request *req)
 		req->refused = "the client is not a broker of the cluster";
 	} else if (kbr_group_place_check(&req->body)) {
 		code = KBR_KAFKA_INVALID_REQUEST;
-		req->refused = "malformed place in a view of groups";
+		req->refused = "malformed position in a request for groups";
 	} else {
 		kbr_group_get_place(&req->body, &from);
 		code = kbr_group_view(kbr_request_broker(req), &from, w);

@@ -242,7 +242,7 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 static const char *kbr_produce_late_text(const struct kbr_produce_pending *pending, int err)
 {
 	if (pending->challenge)
-		return "the batch seems to be out of order, but another broker may lead by now";
+		return "the batch seems to be out of order, but another broker may be the leader by now";
 	switch (err) {
 	case -ETIMEDOUT:
 		return "the records were appended but are not on disk yet";
@@ -303,7 +303,7 @@ static noinline int kbr_produce_check_expansion(const struct kbr_request *req, c
 		return -ETIMEDOUT;
 	if (kbr_batch_codec(batch) != KBR_CODEC_ZSTD)
 		return 0;
-	*why = "the batches of this request expand too much together; send this one again";
+	*why = "the batches of this request are too large in total when decompressed; send this one again";
 	state->expanded += kbr_unpacked_size(batch, buf);
 	return state->expanded > KBR_PRODUCE_EXPANDED + KBR_PRODUCE_RATIO * req->frame_len ? -ETIMEDOUT : 0;
 }
@@ -592,9 +592,9 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		/* This batch might overtake one that was refused; see refused.h. */
 		req->last = true;
 		result.err = -ETIMEDOUT;
-		result.why = "an earlier batch was refused; connect again, and begin with the oldest one";
+		result.why = "an earlier batch was refused; reconnect, and resend from the oldest batch";
 	} else if (unlikely(result.err == -EROFS) && part && !part->topic->internal) {
-		result.why = "the topic is a mirror, which takes no records from producers until it is promoted";
+		result.why = "the topic is a mirror, which accepts no records from producers until it is promoted";
 	} else if (result.err && p->fault) {
 		result.err = kbr_produce_fault_errno(result.err, p->fault);
 		result.why = kbr_batch_fault_text(p->fault);

@@ -64,10 +64,10 @@ static s16 kbr_quotas_get_filter(struct kbr_wire_reader *r, struct kbr_quotas_fi
 			code = type.len ? KBR_KAFKA_UNSUPPORTED_VERSION : KBR_KAFKA_INVALID_REQUEST;
 		} else if (match > KBR_QUOTAS_ANY ||
 		    (match == KBR_QUOTAS_NAME ? name.len < 0 : name.len >= 0)) {
-			kbr_refuse(why, -EINVAL, 0, "it is unclear how \"%.*s\" must match", type.len, type.at);
+			kbr_refuse(why, -EINVAL, 0, "invalid match type or name for \"%.*s\"", type.len, type.at);
 			code = KBR_KAFKA_INVALID_REQUEST;
 		} else if (filter->parts & BIT(part)) {
-			kbr_refuse(why, -EINVAL, 0, "entity type \"%.*s\" is there twice", type.len, type.at);
+			kbr_refuse(why, -EINVAL, 0, "entity type \"%.*s\" is given twice", type.len, type.at);
 			code = KBR_KAFKA_INVALID_REQUEST;
 		} else {
 			filter->parts |= BIT(part);
@@ -209,7 +209,7 @@ static s16 kbr_alter_quotas_get_entity(struct kbr_wire_reader *r, struct kbr_quo
 		if (part == KBR_QUOTA_PARTS || (entity->parts & BIT(part)) || !name.len ||
 		    (name.len > 0 && kbr_str_copy(&name, entity->name[part], sizeof(entity->name[part])))) {
 			kbr_refuse(why, -EINVAL, 0,
-				   "entity \"%.*s\" is unknown, is there twice, or has no name of 1 to %d bytes",
+				   "entity \"%.*s\" is unknown, is given twice, or has no name of 1 to %d bytes",
 				   min(type.len, 40), type.at, KBR_QUOTA_NAME_MAX);
 			code = KBR_KAFKA_INVALID_REQUEST;
 		} else {

@@ -266,7 +266,7 @@ static const char *kbr_sasl_explain(const struct kbr_conn *conn, int err)
 	if (err == -EPIPE || err == -EINPROGRESS)
 		return conn->mechanism == KBR_SASL_PLAIN ? "kbroker-tlsd does not answer" :
 							   "kbroker-tokend does not answer";
-	return err == -EUSERS ? "too many others are waiting" : "out of memory";
+	return err == -EUSERS ? "too many other logins are waiting" : "out of memory";
 }
 
 /* The login may be right. Just close: clients reconnect, but never retry a failed login. */

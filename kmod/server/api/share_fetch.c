@@ -516,7 +516,7 @@ static enum kbr_request_state kbr_share_request_start(struct kbr_request *req)
 	if (sr->code != KBR_KAFKA_SHARE_SESSION_LIMIT_REACHED)
 		return kbr_share_request_resume(req, false);
 	/* Delay this error until max_wait_ms has passed, because clients retry without a pause. */
-	sr->why = "the broker has group.share.max.share.sessions sessions, or they have too many partitions";
+	sr->why = "the broker has reached group.share.max.share.sessions sessions, or they have too many partitions";
 	kbr_request_park(req, NULL, ktime_ms_delta(sr->deadline, ktime_get()));
 	return KBR_REQUEST_PARKED;
 }

@@ -327,7 +327,7 @@ static enum kbr_request_state kbr_alter_users_start(struct kbr_request *req)
 	for (i = 0; i < deletions; i++)
 		kbr_users_get_item(&r, true, &item);
 	if (deletions + kbr_get_count(&r) > KBR_USERS_NAMED_MAX) {
-		req->refused = "it changes too many users at once";
+		req->refused = "it changes too many users in one request";
 		kbr_put_s32(&req->reply, 0);
 		kbr_put_count(&req->reply, 0);
 		kbr_put_tags(&req->reply);

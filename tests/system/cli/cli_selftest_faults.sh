@@ -161,7 +161,7 @@ clean "a cluster"
 hook 4 "printf X | dd of=/run/selftest/broker2/records-1/00000000000000000000.log bs=1 seek=67 conv=notrunc status=none"
 "${selftest[@]}" >"$T_TMP/out" 2>&1
 got=$?
-if [ $got = 0 ] && [ ${#unwatched[@]} != 0 ] && dmesg | grep -q "records-1: found damage at offset 0"; then
+if [ $got = 0 ] && [ ${#unwatched[@]} != 0 ] && dmesg | grep -q "records-1: found corruption at offset 0"; then
 	ok "a wrong byte in one replica: the broker was first, and has reported it in the log that the command cannot see"
 else
 	check_equal "a wrong byte in one replica: exit 1" $got 1

@@ -100,7 +100,7 @@ def refusals(name):
     ends("a full list is refused", worker(name, name), 1, "more than 16 groups")
     equal("and stays", holders(name), full)
     topic("table", 1, "cleanup.policy=compact")
-    ends("so is a compacted topic", worker("table", name), 1, "compaction waits for no group")
+    ends("so is a compacted topic", worker("table", name), 1, "does not wait for groups")
     topic("long", 1, "retention.ms=60d")
     ends("a hold that ends before the retention is pointed out", worker("long", name), 0,
          "has no effect on topic long")

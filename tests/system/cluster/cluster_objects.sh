@@ -43,7 +43,7 @@ check "its secret is nowhere on its disk" bash -c "! grep -rqF \"\$(head -c 8 $T
 check "an epoch makes it active" kbroker cluster set --broker-epoch 5 --controller 1 --rack r1
 check_equal "it is" "$(state) $(kbroker cluster show --json | field broker_epoch) $(kbroker cluster show --json | field rack)" "active 5 r1"
 check_equal "who only watches is no daemon" "$(kbroker cluster show --json | field daemon)" 0
-check_fails "epochs don't fall" "not above 5" kbroker cluster set --broker-epoch 4
+check_fails "epochs don't fall" "not newer than 5" kbroker cluster set --broker-epoch 4
 
 # --- peers ---------------------------------------------------------------------
 check "a peer" kbroker peer set 2 7 192.0.2.7:9092 --advertised-listener b.example:19092 --rack r2
@@ -109,7 +109,7 @@ check "it stops" wait $begun
 check "the marker has the epoch" grep -q '"brokerEpoch":5' "$T_DIR/.kafka_cleanshutdown"
 check "it starts as ever" kbroker broker start --dir "$T_DIR"
 check_equal "a member starts without an epoch" "$(state) $(kbroker cluster show --json | field previous_epoch)" "waiting 5"
-check_fails "not with one that it had" "not above 5" kbroker cluster set --broker-epoch 5
+check_fails "not with one that it had" "not newer than 5" kbroker cluster set --broker-epoch 5
 kbroker cluster set --broker-epoch 6
 check "now is now" kbroker broker stop --now
 done_testing

@@ -112,7 +112,7 @@ def mark():
 
 def watches(node, since, what):
     """Did its kernel say that it dropped the log of a lost replica?"""
-    say(comes_true(lambda: f"{node.name}: t-0: deleted the damaged log" in said(since)), f"{what}: its log is dropped and copied anew")
+    say(comes_true(lambda: f"{node.name}: t-0: deleted the corrupt log" in said(since)), f"{what}: its log is dropped and copied anew")
 
 
 def main(nodes):
@@ -170,7 +170,7 @@ def main(nodes):
     say(whole(nodes, "short") and produce(nodes[0], "short", range(100)), "a topic has only its active segment")
     since, leader = mark(), leads(nodes, "short")
     damage(leader, "short")
-    say(comes_true(lambda: f"{leader.name}: short-0: deleted the damaged log" in said(since)), "its leader finds damage there")
+    say(comes_true(lambda: f"{leader.name}: short-0: deleted the corrupt log" in said(since)), "its leader finds damage there")
     mended(nodes, "short", "a leader's active segment is damaged")
 
     # Nothing was noted yet of what it has.

@@ -67,7 +67,7 @@ def main(nodes):
     does("the other survivor follows", two, follow)
     say(comes_true(lambda: one.values("behind") == ["a", "b"]), "the transaction is committed")
     equal("the older client aborts its second one", old.end(False, 60), 0)
-    report = f"old-0: aborted producer {old.who[0]} at offsets 1 to 1; it may have committed"
+    report = f"old-0: aborted the transaction of producer {old.who[0]} at offsets 1 to 1; it may have committed"
     say(comes_true(lambda: report in subprocess.check_output("dmesg", text=True)),
         "which costs the first, and is reported")
     unsettled(one, two)

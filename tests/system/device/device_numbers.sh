@@ -93,6 +93,6 @@ check_equal "N9a: after the highest number comes 0" "$(minor $D/*/* | sort -n | 
 
 reload minors_dir=/nowhere
 start
-check_equal "a mark that cannot be kept is reported" "$(logged 'mark of device numbers in /nowhere/')" 1
+check_equal "a mark that cannot be kept is reported" "$(logged 'next device number in /nowhere/')" 1
 check "and the broker works" bash -c "echo one >$D/web/0"
 done_testing

@@ -159,11 +159,11 @@ def restart():
         acls.seek(0)
         acls.truncate()
         status, out = outcome("broker", "start", "--dir", DIR)
-        say(status == 1 and ".acls is damaged" in out, "an empty file is not taken for a broker without ACLs", out)
+        say(status == 1 and ".acls is corrupt" in out, "an empty file is not taken for a broker without ACLs", out)
         acls.write(good[:-4])
         acls.flush()
         status, out = outcome("broker", "start", "--dir", DIR)
-        say(status == 1 and ".acls is damaged" in out, "a file that was cut off is refused", out)
+        say(status == 1 and ".acls is corrupt" in out, "a file that was cut off is refused", out)
         acls.seek(0)
         acls.write(good)
     with open("/run/server.properties", "w", encoding="ascii") as out:

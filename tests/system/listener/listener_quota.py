@@ -252,8 +252,8 @@ def stored():
     kbroker("broker", "stop")
     with open(f"{DIR}/.entries", "rb") as file:
         equal("the file has a checksum", file.read(), head + line)
-    for name, data, text in (("another digit", head + line.replace(b"8", b"9"), "is damaged"), ("a line less", head, "is damaged"),
-                             ("half a head", head[:5], "is damaged"), ("nothing", b"", "is damaged"),
+    for name, data, text in (("another digit", head + line.replace(b"8", b"9"), "is corrupt"), ("a line less", head, "is corrupt"),
+                             ("half a head", head[:5], "is corrupt"), ("nothing", b"", "is corrupt"),
                              ("the older version's number", b"1" + head[1:] + line, "line 2"), ("a later version", b"3\n", "newer version")):
         done = start_with(data)
         say(done.returncode == 1 and text in done.stderr, f"a file with {name} keeps the broker from starting", done.stderr)

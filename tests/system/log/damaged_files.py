@@ -82,7 +82,7 @@ def checkpoints():
     for name, path, old, new in (("a log start", starts, b"t 0 1", b"t 0 9"),
                                  ("a recovery point", POINTS, b"t 0 4", b"t 0 5"),
                                  ("a version", starts, b"0\n4\n", b"1\n4\n")):
-        with damage(name, f"{path.name} is damaged"):
+        with damage(name, f"{path.name} is corrupt"):
             replace(path, old, new)
         equal("no record is lost", count("t"), 3)
     with damage("the log starts of a former topic", "outdated; using its copy"):
@@ -107,12 +107,12 @@ def segments():
     with damage("the first segment", "t-0: the segment with offset 1 is missing"):
         remove(f"t-0/{1:020}.*")
     say("t/0 has lost records at offset 1" in kbroker("top", "--json"), "top names the loss")
-    with damage("the active segment", "t-0: found damage at offset 3; the partition goes on"):
+    with damage("the active segment", "t-0: found corruption at offset 3; the partition stays online"):
         replace(TOP / f"t-0/{3:020}.log", b"xx", b"xy")
     say("t/0 is damaged at offset 3" in kbroker("top", "--json"), "top names the damage")
-    with damage("a middle segment", "t-0: found damage at offset 2"):
+    with damage("a middle segment", "t-0: found corruption at offset 2"):
         remove(f"t-0/{2:020}.log")
-    with damage("a segment of a compacted topic", "c-0: found damage at offset 2"):
+    with damage("a segment of a compacted topic", "c-0: found corruption at offset 2"):
         remove(f"c-0/{2:020}.*")
     with damage("a log that comes with a gap"):
         remove(f"c-0/{2:020}.*")
@@ -128,11 +128,11 @@ def segments():
 
 
 def rights(earlier):
-    with damage("a user's name", refusal=".users is damaged or outdated"):
+    with damage("a user's name", refusal=".users is corrupt or outdated"):
         replace(TOP / ".users", b" bob", b" bnb")
-    with damage("earlier ACLs", refusal=".acls is damaged or outdated"):
+    with damage("earlier ACLs", refusal=".acls is corrupt or outdated"):
         (TOP / ".acls").write_bytes(earlier)
-    with damage("earlier ACLs after a crash", refusal=".acls is damaged or outdated"):
+    with damage("earlier ACLs after a crash", refusal=".acls is corrupt or outdated"):
         (TOP / ".acls").write_bytes(earlier)
         remove(".kafka_cleanshutdown")
     for ending, end in (("a stop", lambda: POINTS.write_text("0\n1\nt 0 4\n")),
@@ -142,7 +142,7 @@ def rights(earlier):
             (TOP / ".acls.tmp").rename(TOP / ".acls")
             end()
             equal("the check accepts them", attempt("log", "check", DIR), "")
-    for pattern, refusal in ("acls.required", None), (".acls*", ".acls is damaged or outdated"):
+    for pattern, refusal in ("acls.required", None), (".acls*", ".acls is corrupt or outdated"):
         with damage(f"an earlier {pattern}", refusal=refusal):
             start()
             kbroker("acl", "delete", "bob")
@@ -166,13 +166,13 @@ def rights(earlier):
     for change in (("topic", "alter", "t", "--mode", "0400"),
                    ("topic", "alter", "t", "--config", "retention.ms=-1"),
                    ("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")):
-        with damage(f"a lost '{change[0]} alter'", refusal="__cluster_metadata-0 is damaged"):
+        with damage(f"a lost '{change[0]} alter'", refusal="__cluster_metadata-0 is corrupt"):
             start()
             before = METADATA.read_bytes()
             kbroker(*change)
             kbroker("broker", "stop", "--crash")
             METADATA.write_bytes(before)
-    with damage("a lost option of a start", refusal="__cluster_metadata-0 is damaged"):
+    with damage("a lost option of a start", refusal="__cluster_metadata-0 is corrupt"):
         kbroker("broker", "start", "--dir", DIR, "--mode", "0400")
         kbroker("broker", "stop", "--crash")
         METADATA.write_bytes(before)
@@ -198,7 +198,7 @@ def metadata():
         kbroker("broker", "stop")
         kbroker("repair", "--dir", DIR, "--yes")
     equal("a repair brings it back", count("young"), 1)
-    with damage("damage in the metadata log", "behind it are set aside in"):
+    with damage("damage in the metadata log", "and configs are set aside in"):
         start()
         topic("first-new")
         topic("second-new")

@@ -43,9 +43,11 @@ def main():
     equal("each log ends before its damage", [numbers(name) for name in ("orders", "torn", "zeros")], [[0, 1, 2, 3, 4], [0, 1], [0, 1, 2]])
     equal("only the log with whole batches behind the damage has a copy", kept(), [("orders", True)])
     said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, check=True).stdout.decode(errors="replace")
-    say("orders-0: the log ends at damage at offset 5, before records 6 to 39, which may have been acknowledged; set them aside" in said,
+    say("orders-0: truncated the log at the corruption at offset 5, "
+        "before records 6 to 39, which may have been acknowledged; set them aside" in said,
         "the kernel log names the records")
-    say("torn-0: the log ends at damage" not in said and "zeros-0: the log ends at damage" not in said, "and does not warn of the others")
+    say("torn-0: truncated the log" not in said and "zeros-0: truncated the log" not in said,
+        "and does not warn of the others")
     command = "topic undelete orders --partition 0 --as orders-0-rescued"
     attention = json.dumps(json.loads(kbroker("top", "--json"))["attention"])
     say(command in attention, "top shows the command that brings them back", attention)

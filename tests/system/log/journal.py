@@ -107,7 +107,7 @@ def main():
     expect("the start warns", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
     said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, check=True).stdout.decode(errors="replace")
     end = lines.count(b"\n") - 1
-    say(f"t-0: damaged at offset {end}, but synced up to {end + 1}" in said,
+    say(f"t-0: corrupt at offset {end}, but synced up to {end + 1}" in said,
         "a start reports what a damaged round had")
     say("failed" in kbroker("partition", "describe", "t", "0"), "its log has failed")
     equal("the others have not", (lines_of(f"{DEV}/t/1"), lines_of(f"{DEV}/quiet/0")),

@@ -119,7 +119,7 @@ def lost_markers():
     equal("only proven commits count",
           {name: shown(name) for name in wanted}, wanted)
     equal("only the unknown outcome is reported as a loss",
-          re.findall(r"(\S+)-0: aborted producer \d+ at offsets (\d+) to",
+          re.findall(r"(\S+)-0: aborted the transaction of producer \d+ at offsets (\d+) to",
                      subprocess.check_output("dmesg", text=True)), [("unproved", "0")])
     say("unproved/0 has lost records at offset 0" in kbroker("top", "--json", "--interval", "1"),
         "also by top")

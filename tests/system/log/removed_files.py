@@ -47,7 +47,7 @@ def stopped():
         device.write_bytes(b"x" * 10000 + b"\n")
     kbroker("broker", "stop", "--crash")
     remove(f"*/{0:020}.*", "*/partition.metadata", "**/*checkpoint")
-    say("__cluster_metadata-0 is damaged" in start(), "no start goes on without the configs")
+    say("__cluster_metadata-0 is corrupt" in start(), "no start goes on without the configs")
     attempt("broker", "stop")
     kbroker("repair", "--dir", DIR, "--yes")
     equal("a repair finds a topic by its later segments", (start(), records("old")), ("", 2))
