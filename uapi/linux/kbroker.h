@@ -112,7 +112,7 @@ struct kbroker_info {
 	__u8 topic_id[16];
 };
 
-/* The broker is restarting, and the open will go on afterwards. */
+/* The broker is restarting, and the open file will continue afterwards. */
 #define KBROKER_INFO_PAUSED	(1u << 0)
 
 #define KBROKER_FEATURE_LINES	(1ull << 0)
@@ -134,7 +134,7 @@ struct kbroker_info {
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
- * @partition: in: which partition ("all" only; a partition's device takes its own number or -1)
+ * @partition: in: which partition ("all" only; a partition's device accepts its own number or -1)
  * @leader_epoch: out: current leader epoch
  * @position: out: offset of the next record that read() returns
  * @log_start: out: first offset that exists
@@ -230,7 +230,7 @@ struct kbroker_write {
 };
 
 #define KBROKER_ROUND_MAX		1024
-/* Do not wait for a broker that does not run. */
+/* Do not wait for a broker that is not running. */
 #define KBROKER_ROUND_NOWAIT		(1u << 0)
 
 /**
@@ -321,7 +321,8 @@ struct kbroker_txn {
 
 /**
  * struct kbroker_worker_mode - KBROKER_IOC_SET_WORKER: how a worker of a queue takes its jobs
- * @jobs: most jobs that the worker may hold at once, 1 (the default) to KBROKER_WORKER_JOBS_MAX
+ * @jobs: the maximum number of jobs that the worker holds,
+ *	from 1 (the default) to KBROKER_WORKER_JOBS_MAX
  * @flags: KBROKER_WORKER_EXPLICIT: only KBROKER_IOC_ACK accepts a job
  */
 struct kbroker_worker_mode {
@@ -375,7 +376,7 @@ enum kbroker_ack_type {
 };
 
 #define KBROKER_ACK_DELAY_MS_MAX	(7 * 24 * 3600 * 1000)
-/* The most bytes of the text that says why a job has failed */
+/* The maximum size, in bytes, of the reason why a job has failed */
 #define KBROKER_REASON_MAX		256
 /* A queue delivers a record with this header no earlier than its value: ms since the epoch, in decimal digits. */
 #define KBROKER_HEADER_DELIVER_AT	"__kbroker.deliver.at"

@@ -5,9 +5,11 @@
  * travel over netlink, where monitors would see them and buffers are not wiped.
  *
  * read() waits for a password and returns one struct kbroker_hash_job, oldest first. Several threads
- * can wait at once; each job is returned once. It returns 0 when the broker stops: then close the file.
+ * can wait concurrently; each job is returned once. It returns 0 when the broker stops: then close
+ * the file.
  *
- * write() takes one struct kbroker_hash_result. It fails with ENOENT if no client waits for that result any more.
+ * write() takes one struct kbroker_hash_result. It fails with ENOENT if the client is no longer
+ * waiting for that result.
  *
  * Both fail with EINVAL if the size is not that of the struct. When the file is closed, the clients of
  * jobs that were read and have no result are disconnected. Integers are in the byte order of the machine.

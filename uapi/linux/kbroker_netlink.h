@@ -84,13 +84,14 @@ enum kbroker_topic_state {
  * @KBROKER_PARTITION_STATE_OFFLINE: not open, or failed to open
  * @KBROKER_PARTITION_STATE_LEADER: accepts writes
  * @KBROKER_PARTITION_STATE_REPAIRING: a sync of the disk failed, and the
- *   unsynced records are being cut off
- * @KBROKER_PARTITION_STATE_FAILED: stopped at damage or at an I/O error
+ *   unsynced records are being truncated
+ * @KBROKER_PARTITION_STATE_FAILED: stopped because of corruption or an I/O
+ *   error
  * @KBROKER_PARTITION_STATE_DELETED: deleted
  * @KBROKER_PARTITION_STATE_FOLLOWER: copies the leader's records, or waits for
  *   a leader
  * @KBROKER_PARTITION_STATE_REMOTE: this broker has no replica, but other
- *   brokers have
+ *   brokers do
  */
 enum kbroker_partition_state {
 	KBROKER_PARTITION_STATE_OFFLINE,
@@ -118,7 +119,7 @@ enum kbroker_partition_state {
  * @KBROKER_OP_KIND_CLUSTER_JOIN: add a broker to a cluster
  * @KBROKER_OP_KIND_REPLICA_SET: apply the controller's decisions about
  *   partitions
- * @KBROKER_OP_KIND_TOPIC_UNDELETE: bring a deleted topic back
+ * @KBROKER_OP_KIND_TOPIC_UNDELETE: restore a deleted topic
  * @KBROKER_OP_KIND_TOPIC_PURGE: remove the files of deleted topics and
  *   replicas
  * @KBROKER_OP_KIND_USER_SET: create a user, or change its passwords
@@ -126,7 +127,8 @@ enum kbroker_partition_state {
  * @KBROKER_OP_KIND_QUOTA_ALTER: change a quota
  * @KBROKER_OP_KIND_ACL_SET: create an ACL
  * @KBROKER_OP_KIND_ACL_DELETE: delete ACLs
- * @KBROKER_OP_KIND_MAPPING_ALTER: map a principal to a Unix user, or end that
+ * @KBROKER_OP_KIND_MAPPING_ALTER: map a principal to a Unix user, or remove
+ *   the mapping
  * @KBROKER_OP_KIND_GROUP_ALTER: change the configs of a group
  * @KBROKER_OP_KIND_VALIDATE: let the controller check a Kafka client's change
  *   without making it
@@ -294,11 +296,11 @@ enum kbroker_replica_role {
  * @KBROKER_REQUEST_KIND_TOPIC_NEW: create a topic
  * @KBROKER_REQUEST_KIND_TOPIC_SET: change a topic
  * @KBROKER_REQUEST_KIND_TOPIC_DEL: delete a topic
- * @KBROKER_REQUEST_KIND_LEAVE: move the broker's leaderships to other brokers
+ * @KBROKER_REQUEST_KIND_LEAVE: elect new leaders for the broker's partitions
  *   before it stops
  * @KBROKER_REQUEST_KIND_BROKER_SET: change the configs that all brokers of the
  *   cluster have by default
- * @KBROKER_REQUEST_KIND_TOPIC_UNDEL: bring a deleted topic back
+ * @KBROKER_REQUEST_KIND_TOPIC_UNDEL: restore a deleted topic
  * @KBROKER_REQUEST_KIND_ELECT: elect the preferred leader of a partition, or
  *   of all partitions if the request names none
  * @KBROKER_REQUEST_KIND_ELECT_UNCLEAN: elect any replica as the leader of a
@@ -353,10 +355,10 @@ enum kbroker_cluster_tls {
 };
 
 /**
- * enum kbroker_withdrawn - why a broker sends its clients away
+ * enum kbroker_withdrawn - why a broker redirects or refuses its clients
  * @KBROKER_WITHDRAWN_NO: it does not
- * @KBROKER_WITHDRAWN_SICK: its disk or its link is sick, so it may not learn
- *   of new leaders
+ * @KBROKER_WITHDRAWN_SICK: its disk or its network link is unhealthy, so it
+ *   may not learn of new leaders
  * @KBROKER_WITHDRAWN_OUTCAST: its records may differ from those of the cluster
  */
 enum kbroker_withdrawn {
@@ -372,7 +374,7 @@ enum kbroker_withdrawn {
  * @KBROKER_READINESS_CATCHING_UP: it waits for the controller's state, or for
  *   its replicas
  * @KBROKER_READINESS_READY: it is ready
- * @KBROKER_READINESS_STOPPING: its stop has begun
+ * @KBROKER_READINESS_STOPPING: it is shutting down
  * @KBROKER_READINESS_OUTCAST: it serves no client, because its records may
  *   differ from those of the cluster
  */
@@ -428,7 +430,8 @@ enum kbroker_direction {
  *   stored it
  * @KBROKER_JOB_STATE_WAITING: waits for a worker or for its key, or a worker
  *   holds it
- * @KBROKER_JOB_STATE_WORKING: a worker holds it; only job-get knows these jobs
+ * @KBROKER_JOB_STATE_WORKING: a worker holds it; only job-get reports this
+ *   state
  * @KBROKER_JOB_STATE_DELAYED: waits for its time, or pauses before a retry
  * @KBROKER_JOB_STATE_REJECTED: was rejected, and waits for its dead letter
  * @KBROKER_JOB_STATE_EXHAUSTED: has failed too often, and waits for its dead
@@ -457,7 +460,7 @@ enum kbroker_defaults {
 };
 
 /**
- * enum kbroker_sasl_mechanism - way in which clients prove who they are
+ * enum kbroker_sasl_mechanism - mechanism with which clients authenticate
  * @KBROKER_SASL_MECHANISM_SCRAM_SHA_256: SCRAM-SHA-256
  * @KBROKER_SASL_MECHANISM_SCRAM_SHA_512: SCRAM-SHA-512
  * @KBROKER_SASL_MECHANISM_PLAIN: PLAIN, which sends the password and needs TLS
@@ -537,12 +540,12 @@ enum kbroker_acl_permission {
 
 /**
  * enum kbroker_audit_kind - kind of a record of the audit trail
- * @KBROKER_AUDIT_KIND_REFUSAL: a Kafka client was refused something
- * @KBROKER_AUDIT_KIND_OPEN_REFUSAL: a process was refused to open a device
+ * @KBROKER_AUDIT_KIND_REFUSAL: a request of a Kafka client was denied
+ * @KBROKER_AUDIT_KIND_OPEN_REFUSAL: a process was denied access to a device
  * @KBROKER_AUDIT_KIND_LOGIN_FAILURE: a Kafka client has failed to authenticate
  * @KBROKER_AUDIT_KIND_REQUEST: a process or a Kafka client has started an
- *   operation that can change rights
- * @KBROKER_AUDIT_KIND_CHANGE: rights have changed at this broker
+ *   operation that can change permissions
+ * @KBROKER_AUDIT_KIND_CHANGE: permissions have changed at this broker
  */
 enum kbroker_audit_kind {
 	KBROKER_AUDIT_KIND_REFUSAL,
@@ -554,7 +557,7 @@ enum kbroker_audit_kind {
 
 /**
  * enum kbroker_remote_state - state of a tiered partition's remote storage, as
- *   its leader knows it
+ *   seen by its leader
  * @KBROKER_REMOTE_STATE_OK: the store works
  * @KBROKER_REMOTE_STATE_NO_SERVICE: the service "kbroker tier run" is not
  *   running on this broker

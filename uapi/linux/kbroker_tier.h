@@ -12,14 +12,14 @@
  * Only a partition's leader uses the store. Its followers adopt its offsets.
  *
  * read() waits until a reader needs the store, and returns one struct kbroker_tier_job. Several
- * threads can wait at once. It returns 0 when the broker stops: then close the file. Jobs are held
- * back while the answers to earlier ones have not been read.
+ * threads can wait concurrently. It returns 0 when the broker stops: then close the file. Jobs are
+ * held back while the answers to earlier ones have not been read.
  *
- * write() or writev() takes one struct kbroker_tier_answer, and for records the batches behind it.
+ * write() or writev() takes one struct kbroker_tier_answer, and for records the batches after it.
  * Every job needs an answer. The call fails with ENOENT if the job is no longer wanted, and with
  * EINVAL if the answer is malformed; its readers then get EBADMSG. Readers ask again for the jobs
- * of a closed file. A partition counts as failing while one of its jobs has had no answer, or only
- * EAGAIN, for 10 seconds.
+ * of a closed file. A partition is reported as failing while one of its jobs has had no answer, or
+ * only EAGAIN, for 10 seconds.
  *
  * Integers are in the byte order of the machine, and times are milliseconds since 1970.
  */
@@ -77,8 +77,8 @@ struct kbroker_tier_job {
 /**
  * struct kbroker_tier_answer - the result of a job
  * @id: the id of the job
- * @error: 0; EAGAIN if the store cannot be read now, so that the reader asks again at once;
- *	EBADMSG if the records from @first up to @end are missing or damaged
+ * @error: 0; EAGAIN if the store cannot be read now, so that the reader retries immediately;
+ *	EBADMSG if the records from @first up to @end are missing or corrupt
  * @reserved: 0
  * @first: for records, the first offset that the answer covers, at most the job's key. For a
  *	search, the offset that was found, or -1
@@ -142,11 +142,11 @@ struct kbroker_tier_report {
 	__s64 lost_end;
 };
 
-/* The log has never had a record. Let it begin at @end, behind the records in the store. */
+/* The log has never had a record. Let it begin at @end, after the records in the store. */
 #define KBROKER_TIER_ATTACH	0x1
 
 /*
- * Replace the last report of a partition. A report counts until the leader epoch changes. The
+ * Replace the last report of a partition. A report is valid until the leader epoch changes. The
  * call fails with ENOENT if there is no such tiered partition, with ESTALE if this broker does not
  * lead it in that epoch, with ERANGE if @end is beyond the last stable offset, with EEXIST if the
  * log of KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.

@@ -2,16 +2,16 @@
 /*
  * The file through which a daemon verifies the tokens that clients send with SASL OAUTHBEARER.
  * The netlink command verifier-new opens it. Each broker has one such file, which can be open only
- * once. The kernel does not look into a client's message.
+ * once. The kernel does not parse a client's message.
  *
  * read() waits for a message and returns one struct kbroker_token_job, up to the end of the
- * message. The clients' addresses take turns. It fails with EINVAL if the buffer is not of
+ * message. Client addresses are served in turn. It fails with EINVAL if the buffer is not of
  * KBROKER_TOKEN_JOB_SIZE bytes, and with EAGAIN if the file has O_NONBLOCK and no job waits.
  * It returns 0 when the broker stops: then close the file. poll() reports when it would not wait.
  *
  * write() takes one struct kbroker_token_result. Results can come in any order, within ten seconds
  * of the client's message. It fails with EINVAL if the size is not that of the struct, and with
- * ENOENT if no client waits for that result any more.
+ * ENOENT if the client is no longer waiting for that result.
  *
  * When the file is closed, the clients of jobs that were read and have no result are disconnected.
  * Other jobs wait for the next daemon. Integers are in the byte order of the machine.
@@ -46,7 +46,7 @@ struct kbroker_token_job {
  * enum kbroker_token_verdict - the daemon's decision on a token
  * @KBROKER_TOKEN_UNDECIDED: the token may be good, but the daemon lacks keys or configs. The
  *	connection is closed without an answer, so that the client tries again.
- * @KBROKER_TOKEN_REFUSED: the login fails, and the client is told "invalid_token"
+ * @KBROKER_TOKEN_REFUSED: the login fails, and the client receives "invalid_token"
  * @KBROKER_TOKEN_ACCEPTED: the client is logged in
  */
 enum kbroker_token_verdict {
@@ -59,8 +59,8 @@ enum kbroker_token_verdict {
  * struct kbroker_token_result - the verdict on a message
  * @id: the id of the job
  * @verdict: enum kbroker_token_verdict
- * @flags: 0. A flag may later announce data behind the struct, such as the subject's groups. A
- *	result with an unknown flag or verdict counts as undecided.
+ * @flags: 0. A flag may later announce data after the struct, such as the subject's groups. A
+ *	result with an unknown flag or verdict is treated as undecided.
  * @lifetime_ms: for an accepted token, the time from now to the end of the session; at least 1
  * @name: for an accepted token, the principal without "User:". It has 1 to KBROKER_USER_NAME_MAX
  *	bytes and no control characters, and is neither "ANONYMOUS" nor "*"; otherwise the login

@@ -11,12 +11,11 @@ protocol: genetlink-legacy
 kernel-policy: per-op
 uapi-header: linux/kbroker_netlink.h
 doc: |
-  Brokers, topics, partitions, consumer groups, operations and open devices of
-  the kbroker module. A network namespace has at most one broker, and a request
-  concerns the broker of the namespace in which its socket was opened. Changes
-  need CAP_NET_ADMIN in the initial user namespace. The reply to a change comes
-  at once and has the id of an operation; an event reports its end, and op-get
-  shows its state.
+  Brokers, topics, partitions, consumer groups, operations and open devices of the
+  kbroker module. A network namespace has at most one broker, and a request concerns the
+  broker of the namespace in which its socket was opened. Changes need CAP_NET_ADMIN in
+  the initial user namespace. The reply to a change is sent immediately and has the id
+  of an operation; an event reports its end, and op-get shows its state.
 
 definitions:
   -
@@ -155,7 +154,7 @@ definitions:
     type: const
     name: principal-rules-max
     value: 1023
-    doc: Longest text of the rules that make principals of subjects, bytes.
+    doc: Longest text of the rules that map subjects to principals, bytes.
 
   -
     type: const
@@ -197,7 +196,7 @@ definitions:
     type: const
     name: digest-max
     value: 64
-    doc: Longest key that is made of a password, bytes.
+    doc: Longest key that is derived from a password, bytes.
   -
     type: const
     name: iterations-min
@@ -261,10 +260,10 @@ definitions:
         doc: accepts writes
       -
         name: repairing
-        doc: a sync of the disk failed, and the unsynced records are being cut off
+        doc: a sync of the disk failed, and the unsynced records are being truncated
       -
         name: failed
-        doc: stopped at damage or at an I/O error
+        doc: stopped because of corruption or an I/O error
       -
         name: deleted
         doc: deleted
@@ -273,7 +272,7 @@ definitions:
         doc: copies the leader's records, or waits for a leader
       -
         name: remote
-        doc: this broker has no replica, but other brokers have
+        doc: this broker has no replica, but other brokers do
   -
     type: enum
     name: op-kind
@@ -318,7 +317,7 @@ definitions:
         doc: apply the controller's decisions about partitions
       -
         name: topic-undelete
-        doc: bring a deleted topic back
+        doc: restore a deleted topic
       -
         name: topic-purge
         doc: remove the files of deleted topics and replicas
@@ -339,7 +338,7 @@ definitions:
         doc: delete ACLs
       -
         name: mapping-alter
-        doc: map a principal to a Unix user, or end that
+        doc: map a principal to a Unix user, or remove the mapping
       -
         name: group-alter
         doc: change the configs of a group
@@ -528,13 +527,13 @@ definitions:
         doc: delete a topic
       -
         name: leave
-        doc: move the broker's leaderships to other brokers before it stops
+        doc: elect new leaders for the broker's partitions before it stops
       -
         name: broker-set
         doc: change the configs that all brokers of the cluster have by default
       -
         name: topic-undel
-        doc: bring a deleted topic back
+        doc: restore a deleted topic
       -
         name: elect
         doc: |
@@ -586,7 +585,7 @@ definitions:
   -
     type: enum
     name: withdrawn
-    doc: why a broker sends its clients away
+    doc: why a broker redirects or refuses its clients
     value-start: 0
     entries:
       -
@@ -594,7 +593,7 @@ definitions:
         doc: it does not
       -
         name: sick
-        doc: its disk or its link is sick, so it may not learn of new leaders
+        doc: its disk or its network link is unhealthy, so it may not learn of new leaders
       -
         name: outcast
         doc: its records may differ from those of the cluster
@@ -618,7 +617,7 @@ definitions:
         doc: it is ready
       -
         name: stopping
-        doc: its stop has begun
+        doc: it is shutting down
       -
         name: outcast
         doc: it serves no client, because its records may differ from those of the cluster
@@ -677,7 +676,7 @@ definitions:
         doc: waits for a worker or for its key, or a worker holds it
       -
         name: working
-        doc: a worker holds it; only job-get knows these jobs
+        doc: a worker holds it; only job-get reports this state
       -
         name: delayed
         doc: waits for its time, or pauses before a retry
@@ -704,7 +703,7 @@ definitions:
   -
     type: flags
     name: sasl-mechanism
-    doc: way in which clients prove who they are
+    doc: mechanism with which clients authenticate
     entries:
       -
         name: scram-sha-256
@@ -806,23 +805,23 @@ definitions:
     entries:
       -
         name: refusal
-        doc: a Kafka client was refused something
+        doc: a request of a Kafka client was denied
       -
         name: open-refusal
-        doc: a process was refused to open a device
+        doc: a process was denied access to a device
       -
         name: login-failure
         doc: a Kafka client has failed to authenticate
       -
         name: request
-        doc: a process or a Kafka client has started an operation that can change rights
+        doc: a process or a Kafka client has started an operation that can change permissions
       -
         name: change
-        doc: rights have changed at this broker
+        doc: permissions have changed at this broker
   -
     type: enum
     name: remote-state
-    doc: state of a tiered partition's remote storage, as its leader knows it
+    doc: state of a tiered partition's remote storage, as seen by its leader
     entries:
       -
         name: ok
@@ -1042,7 +1041,7 @@ attribute-sets:
         name: started-ms
         type: u64
         byte-order: big-endian
-        doc: Time of its start, in milliseconds since the epoch.
+        doc: Time of its startup, in milliseconds since the epoch.
       -
         name: op-id
         type: u32
@@ -1075,14 +1074,14 @@ attribute-sets:
         name: now
         type: flag
         doc: |
-          Stop at once, without waiting for held jobs, or until the controller has moved the
-          broker's leaderships to other brokers.
+          Stop immediately, without waiting for held jobs or for the controller to elect
+          new leaders for the broker's partitions.
       -
         name: crash
         type: flag
         doc: |
-          Stop at once as if the broker had crashed. Nothing is synced, and the
-          next start recovers the logs.
+          Stop immediately as if the broker had crashed. Nothing is synced, and the logs
+          are recovered at the next startup.
       -
         name: sync-rounds
         type: u64
@@ -1147,7 +1146,7 @@ attribute-sets:
         type: nest
         nested-attributes: shortage
         multi-attr: true
-        doc: A limit that was reached since the broker's start.
+        doc: A limit that was reached since the broker's startup.
   -
     name: broker-record
     subset-of: broker
@@ -1277,9 +1276,9 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          The controller brings back a deleted topic, which had so many partitions.
-          The broker uses what it has kept of them, and reports what it lacks as
-          lost.
+          The controller is restoring a deleted topic, which had this number of
+          partitions. The broker uses what it has kept of them, and reports what it
+          lacks as lost.
       -
         name: deleted
         type: flag
@@ -1289,9 +1288,9 @@ attribute-sets:
         type: binary
         doc: |
           In found-get, logs that the broker has of the topic. Each has 16 bytes,
-          big-endian, which are the number of the partition (u32), the leader epoch
-          of the last record (s32, -1 if unknown), and the offset behind that record
-          (s64, -1 if the log is damaged or its end is unknown).
+          big-endian, which are the number of the partition (u32), the leader epoch of
+          the last record (s32, -1 if unknown), and the offset after that record (s64,
+          -1 if the log is corrupt or its end is unknown).
       -
         name: pipe-error
         type: u32
@@ -1386,8 +1385,8 @@ attribute-sets:
         type: s64
         byte-order: big-endian
         doc: |
-          First damaged offset that the broker has found; absent if there is none.
-          The state says whether the partition has stopped for it.
+          First corrupt offset that the broker has found; absent if there is none. The
+          state shows whether the partition was stopped because of it.
       -
         name: leader
         type: s32
@@ -1540,8 +1539,8 @@ attribute-sets:
         type: s64
         byte-order: big-endian
         doc: |
-          First offset at which the partition has gone on without records that may
-          have been acknowledged; absent if it has not since the broker's start.
+          First offset at which the partition has continued without records that may
+          have been acknowledged; absent if it has not since the broker's startup.
       -
         name: local-start
         type: s64
@@ -1584,8 +1583,8 @@ attribute-sets:
         type: s64
         byte-order: big-endian
         doc: |
-          First offset that is missing or damaged in the remote storage; only at
-          the leader, and absent if none is known.
+          First offset that is missing or corrupt in the remote storage; only at the
+          leader, and absent if none is known.
       -
         name: remote-lost-end
         type: s64
@@ -1603,7 +1602,8 @@ attribute-sets:
         type: binary
         doc: |
           Which objects in the remote storage have the records, as the service has
-          told the leader; it can be empty. Absent in dumps, and below cluster level 10.
+          reported to the leader; it can be empty. Absent in dumps, and below cluster
+          level 10.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -1814,8 +1814,8 @@ attribute-sets:
         name: advertised-host
         type: string
         doc: |
-          Host name or address that clients are told to connect to. By default,
-          each client is told the address that it has connected to.
+          Host name or address that is advertised to clients. By default, it is the
+          address that the client has connected to.
         checks:
           max-len: host-max
       -
@@ -1823,8 +1823,8 @@ attribute-sets:
         type: u16
         byte-order: big-endian
         doc: |
-          Port that clients are told to connect to. By default, each client is
-          told the port that it has connected to.
+          Port that is advertised to clients. By default, it is the port that the client
+          has connected to.
       -
         name: uid
         type: u32
@@ -1850,8 +1850,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Number of connections that were closed at once because there were too many, or because
-          a listener with unix-users could not identify the client.
+          Number of connections that were closed immediately because there were too
+          many, or because a listener with unix-users could not identify the client.
       -
         name: malformed
         type: u64
@@ -1872,7 +1872,7 @@ attribute-sets:
         type: string
         doc: |
           Path of the PEM file with the server's certificate and those of its issuers. A
-          listener with this attribute speaks TLS.
+          listener with this attribute uses TLS.
         checks:
           max-len: tls-path-max
       -
@@ -1884,7 +1884,7 @@ attribute-sets:
       -
         name: client-ca
         type: string
-        doc: Path of the PEM file with the authorities that issue the clients' certificates.
+        doc: Path of the PEM file with the CAs that issue the clients' certificates.
         checks:
           max-len: tls-path-max
       -
@@ -1921,9 +1921,9 @@ attribute-sets:
         enum-as-flags: true
         doc: |
           Mechanisms with which clients can authenticate. A listener with this attribute
-          serves nobody else. PLAIN needs certificate, unless the
-          module's parameter plain_without_tls is set. Clients of OAUTHBEARER are disconnected
-          unless the listener has uid or the broker uses ACLs.
+          serves only authenticated clients. PLAIN needs certificate, unless the
+          module's parameter plain_without_tls is set. Clients of OAUTHBEARER are
+          disconnected unless the listener has uid or the broker uses ACLs.
         checks:
           min: 1
           max: 15
@@ -1931,23 +1931,25 @@ attribute-sets:
         name: principal-rules
         type: string
         doc: |
-          Rules with which the TLS daemon makes a principal of the subject of a client's
-          certificate, as in Kafka's ssl.principal.mapping.rules. Needs client-ca. With sasl
-          they have no effect. By default the subject is the principal's name.
+          Rules with which the TLS daemon maps the subject of a client's certificate to
+          a principal, as in Kafka's ssl.principal.mapping.rules. Needs client-ca. With
+          sasl they have no effect. By default the subject is the principal's name.
         checks:
           max-len: principal-rules-max
       -
         name: data-only
         type: flag
         doc: |
-          The listener serves only the requests of producers and consumers. ApiVersions offers
-          no others, and a client that sends one is closed. Brokers of the cluster are exempt.
+          The listener serves only the requests of producers and consumers. ApiVersions
+          offers no others, and a client that sends one is disconnected. Brokers of the
+          cluster are exempt.
       -
         name: name
         type: string
         doc: |
-          Name of capital letters, digits, "_" and "-". In a cluster, kbrokerd has the clients of a
-          listener sent to the other brokers' listeners of the same name.
+          Name of capital letters, digits, "_" and "-". In a cluster, the clients of a
+          listener are directed to the listeners of the same name on other brokers,
+          which kbrokerd arranges.
         checks:
           max-len: listener-name-max
       -
@@ -2124,7 +2126,7 @@ attribute-sets:
       -
         name: principal
         type: string
-        doc: Who the client has proved to be, for example User:alice.
+        doc: The authenticated principal of the client, for example User:alice.
         checks:
           max-len: principal-max
       -
@@ -2416,7 +2418,7 @@ attribute-sets:
         name: share
         type: flag
         doc: |
-          The group is a share group. Setting an offset forgets the partition's
+          The group is a share group. Setting an offset discards the partition's
           unfinished jobs and its counts, and a missing group is created as a queue.
           Deleting one deletes the state of its whole topic.
   -
@@ -2467,17 +2469,19 @@ attribute-sets:
         name: start-offset
         type: u64
         byte-order: big-endian
-        doc: All jobs before this offset are finished. Absent until the group has a start.
+        doc: All jobs before this offset are finished. Absent until the group has a start offset.
       -
         name: next-offset
         type: u64
         byte-order: big-endian
-        doc: First offset that was never delivered. Absent until the group has a start.
+        doc: First offset that was never delivered. Absent until the group has a start offset.
       -
         name: log-start
         type: u64
         byte-order: big-endian
-        doc: First offset of the log; absent if neither the leader nor this broker can tell.
+        doc: |
+          First offset of the log; absent if it is known neither to the leader nor to
+          this broker.
       -
         name: high-watermark
         type: u64
@@ -2489,8 +2493,8 @@ attribute-sets:
         byte-order: big-endian
         doc: |
           Number of jobs that wait for a worker; absent if log-start is. Markers,
-          aborted records and offsets that compaction has emptied count while they lie
-          behind a job that was never delivered.
+          aborted records and offsets that compaction has emptied count while they
+          follow a job that was never delivered.
       -
         name: waiting-bytes
         type: u64
@@ -2544,7 +2548,7 @@ attribute-sets:
         name: dropped
         type: u64
         byte-order: big-endian
-        doc: Number of jobs that were given up without a dead letter.
+        doc: Number of jobs that were abandoned without a dead letter.
       -
         name: redriven
         type: u64
@@ -2567,7 +2571,7 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Errno with which the question to the partition's leader failed, if any. The
+          Errno with which the request to the partition's leader failed, if any. The
           other figures are then those that the coordinator has stored.
       -
         name: state-error
@@ -2580,11 +2584,11 @@ attribute-sets:
         name: log-error
         type: u64
         byte-order: big-endian
-        doc: >-
-          Errno with which the leader last failed to read a job, if any. Otherwise it is ESHUTDOWN while
-          a planned stop of the leader, or of the broker that was asked, or a planned change
-          of the leader withholds the jobs, and EINPROGRESS while the next retry lies behind an
-          open transaction.
+        doc: |
+          Errno with which the leader last failed to read a job, if any. Otherwise it is
+          ESHUTDOWN while a planned stop of the leader, or of the broker that was asked,
+          or a planned change of the leader withholds the jobs, and EINPROGRESS while
+          the next retry is blocked by an open transaction.
       -
         name: paused
         type: u64
@@ -2597,7 +2601,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Number of further jobs that share.partition.max.waiting lets the group come to.
+          Number of further jobs that share.partition.max.waiting allows the group to
+          read.
       -
         name: behind-ms
         type: u64
@@ -2616,8 +2621,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          The most unfinished jobs of one key; only while jobs are blocked and
-          waiting-room is 0.
+          Largest number of unfinished jobs with the same key; only while jobs are
+          blocked and waiting-room is 0.
       -
         name: busy-offset
         type: u64
@@ -2633,7 +2638,9 @@ attribute-sets:
         doc: Which defaults apply to the group's configs for this topic.
   -
     name: job
-    doc: Jobs with consecutive offsets that one worker or client holds, or that are stored alike.
+    doc: |
+      Jobs with consecutive offsets that one worker or client holds, or that have the
+      same stored state.
     attributes:
       -
         name: broker
@@ -2837,7 +2844,7 @@ attribute-sets:
         name: forward-failed
         type: u64
         byte-order: big-endian
-        doc: Number of such batches that were given up; their writers got an error.
+        doc: Number of such batches that have failed; their writers got an error.
       -
         name: daemon
         type: u8
@@ -2877,10 +2884,10 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          Level that all nodes of the cluster have agreed on. The broker stores it; it is
-          0 if the broker was never told. From level 2 on, topics can be compacted; from
-          level 3 on, the cluster has users, ACLs and quotas; from level 4 on, also
-          quotas for cgroups and controller-mutation-rate. Not in events.
+          Level that all nodes of the cluster have agreed on. The broker stores it; it
+          is 0 if the broker has never received one. From level 2 on, topics can be
+          compacted; from level 3 on, the cluster has users, ACLs and quotas; from level
+          4 on, also quotas for cgroups and controller-mutation-rate. Not in events.
       -
         name: entries
         type: u64
@@ -2893,41 +2900,41 @@ attribute-sets:
         type: u8
         enum: cluster-tls
         doc: |
-          Whether connections to other brokers are encrypted; off after each start.
+          Whether connections to other brokers are encrypted; off after each startup.
           Set it together with the secret. Not in events.
       -
         name: stored-epoch
         type: s64
         byte-order: big-endian
         doc: |
-          Last broker epoch in which the broker was told of a partition, or -1.
-          Unlike previous-epoch, it is also known after a crash. Not in events.
+          Last broker epoch in which the broker received the state of a partition, or
+          -1. Unlike previous-epoch, it is also known after a crash. Not in events.
       -
         name: lacks-topics
         type: u8
         checks:
           max: 1
         doc: |
-          1 while the cluster may have topics or partitions that the broker does not
-          know; 0 after each start. The daemon sets it before it sends new ones, and
+          1 while the cluster may have topics or partitions that are unknown to the
+          broker; 0 after each startup. The daemon sets it before it sends new ones, and
           clears it when the kernel has accepted them. Meanwhile a coordinator of
-          transactions does not take an unknown topic for a deleted one. Not in events.
+          transactions does not treat an unknown topic as deleted. Not in events.
       -
         name: voters
         type: binary
         doc: |
           node.ids of the daemons that elect the controller: at most replicas-max
-          big-endian 32-bit numbers. They count only beside controller, and a module
-          accepts them from level 5 on. The broker only repeats them to Kafka clients
-          (DescribeQuorum). They are never in a reply.
+          big-endian 32-bit numbers. They apply only together with controller, and a
+          module accepts them from level 5 on. The broker only reports them to Kafka
+          clients (DescribeQuorum). They are never in a reply.
       -
         name: withdrawn
         type: u8
         enum: withdrawn
         doc: |
-          "no" after each start. Another value resets all connections, without waiting
-          for the disk. A sick broker steps down where another replica is in sync, unless
-          controller-lost is set. It closes a connection after each Metadata or
+          "no" after each startup. Another value resets all connections, without waiting
+          for the disk. An unhealthy broker steps down where another replica is in sync,
+          unless controller-lost is set. It closes a connection after each Metadata or
           FindCoordinator response. An outcast steps down everywhere and answers no
           request, and its devices fail with ENOTRECOVERABLE. Not in events.
       -
@@ -2949,24 +2956,26 @@ attribute-sets:
         type: u8
         doc: |
           1 if no job of a partition that is being drained is held, and all
-          acknowledgements of those partitions are stored. Where writes are held back, the
-          earlier ones must have ended. If that is everywhere, jobs no longer count.
+          acknowledgements of those partitions are stored. Where writes are held back,
+          the earlier ones must have ended. If writes are held back in all of those
+          partitions, jobs are no longer considered.
       -
         name: readiness
         type: u8
         enum: readiness
         doc: |
-          A standalone broker is ready while it runs. A member becomes ready when it gets a
-          metadata-offset while it is active and no partition is awaited (replica-get). It stays
-          ready until its stop begins, unless it is withdrawn as an outcast. Not in events.
+          A standalone broker is ready while it runs. A member becomes ready when it
+          gets a metadata-offset while it is active and no partition is awaited
+          (replica-get). It stays ready until its shutdown begins, unless it is
+          withdrawn as an outcast. Not in events.
       -
         name: partial
         type: flag
         doc: |
-          Beside broker-epoch: the cluster's topics and partitions are still to come, and
-          a missing agreed-level means level 0. After its start, a member serves no Kafka
-          client until it gets a broker-epoch without this flag. A module accepts it from
-          level 10 on.
+          Only with broker-epoch: the cluster's topics and partitions are still to come,
+          and a missing agreed-level means level 0. After startup, a member serves no
+          Kafka client until it gets a broker-epoch without this flag. A module accepts
+          it from level 10 on.
       -
         name: restored
         type: flag
@@ -2976,7 +2985,7 @@ attribute-sets:
           module accepts this from level 10 on.
   -
     name: link
-    doc: An encrypted connection to another broker that the daemon is asked for.
+    doc: An encrypted connection to another broker that the broker requests from the daemon.
     attributes:
       -
         name: broker
@@ -3045,14 +3054,14 @@ attribute-sets:
       -
         name: advertised-host
         type: string
-        doc: Host name or address that clients are told to connect to. The default is the address.
+        doc: Host name or address that is advertised to clients. The default is the address.
         checks:
           max-len: host-max
       -
         name: advertised-port
         type: u16
         byte-order: big-endian
-        doc: Port that clients are told to connect to. The default is the port.
+        doc: Port that is advertised to clients. The default is the port.
         checks:
           min: 1
       -
@@ -3102,8 +3111,9 @@ attribute-sets:
         nested-attributes: listener-route
         multi-attr: true
         doc: |
-          What the clients of one listener are told instead of advertised-host and advertised-port,
-          in peer-new. It needs all three attributes. A peer has at most 64.
+          What is advertised to the clients of one listener instead of advertised-host
+          and advertised-port, in peer-new. It needs all three attributes. A peer has at
+          most 64.
       -
         name: late-ms
         type: u64
@@ -3113,7 +3123,7 @@ attribute-sets:
           in-sync follower. Only waits of at least 200 ms count, and overlapping ones count once.
   -
     name: follower
-    doc: A follower of a partition, as its leader knows it.
+    doc: A follower of a partition, as seen by its leader.
     attributes:
       -
         name: id
@@ -3143,7 +3153,7 @@ attribute-sets:
         doc: Milliseconds since the follower last had all records of the leader.
   -
     name: replica
-    doc: A partition of the cluster, as the controller has told the broker.
+    doc: A partition of the cluster, as the controller has sent it to the broker.
     attributes:
       -
         name: broker
@@ -3228,7 +3238,9 @@ attribute-sets:
         name: min-insync-replicas
         type: u32
         byte-order: big-endian
-        doc: min.insync.replicas with which the controller decided; absent if it was not told.
+        doc: |
+          min.insync.replicas with which the controller decided; absent if the broker
+          has not received it.
       -
         name: adding
         type: u16
@@ -3246,8 +3258,8 @@ attribute-sets:
         type: s64
         byte-order: big-endian
         doc: |
-          Offset behind the last record that this broker's replica may have
-          acknowledged, or -1 if its log is lost. Only while there is no leader.
+          Offset after the last record that this broker's replica may have acknowledged,
+          or -1 if its log is lost. Only while there is no leader.
       -
         name: last-epoch
         type: s32
@@ -3264,9 +3276,9 @@ attribute-sets:
         name: earlier-epochs
         type: binary
         doc: |
-          Up to four leader epochs before last-epoch that have records in the
-          log, the latest first. Each is two big-endian 64-bit numbers: the
-          epoch, and the offset behind its last record. Only with log-end.
+          Up to four leader epochs before last-epoch that have records in the log, the
+          latest first. Each is two big-endian 64-bit numbers: the epoch, and the offset
+          after its last record. Only with log-end.
       -
         name: awaited
         type: u8
@@ -3363,7 +3375,7 @@ attribute-sets:
         byte-order: big-endian
         doc: |
           Leader epoch in which the reassignment added this broker's own replica. If it
-          is another one than before, the replica was removed and added again. Absent
+          differs from the previous one, the replica was removed and added again. Absent
           if the broker is not being added.
       -
         name: unclean-epoch
@@ -3371,7 +3383,7 @@ attribute-sets:
         byte-order: big-endian
         doc: |
           The last leader epoch whose leader may have lacked committed records. A
-          follower sets aside the records of earlier epochs that it has to cut off.
+          follower sets aside the records of earlier epochs that it has to truncate.
       -
         name: move-rate
         type: u64
@@ -3385,8 +3397,8 @@ attribute-sets:
         type: u16
         byte-order: big-endian
         doc: |
-          Replicas that the leader must not propose for the in-sync set; bit 0 is the
-          first of replicas. A module accepts it from level 8 on.
+          Replicas that the leader must not propose for the ISR; bit 0 is the first of
+          replicas. A module accepts it from level 8 on.
   -
     name: replica-list
     doc: Several partitions of the cluster.
@@ -3569,7 +3581,7 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Index of the entry-set that the broker had got when it made the request.
+          Index of the entry-set that the broker had received when it made the request.
           The controller refuses to change entries that have changed since.
       -
         name: validate
@@ -3580,9 +3592,9 @@ attribute-sets:
   -
     name: entry
     doc: |
-      An entry of the cluster's metadata that the controller stores without reading
-      it. Its name begins with its kind: "user SCRAM-SHA-256 alice" has what is kept
-      of a password.
+      An entry of the cluster's metadata that the controller stores without reading it.
+      Its name begins with its kind: "user SCRAM-SHA-256 alice" has the stored
+      credential for a password.
     attributes:
       -
         name: name
@@ -3601,8 +3613,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Position in the controller's log at which the entry was created, in
-          entry-set. With another position it is another entry of the same name.
+          Position in the controller's log at which the entry was created, in entry-set.
+          A different position means a different entry with the same name.
   -
     name: entry-list
     doc: Entries of the cluster's metadata, as the controller sends them to a broker.
@@ -3639,15 +3651,15 @@ attribute-sets:
         type: binary
         display-hint: uuid
         doc: |
-          Incarnation of the broker that the request is for; see cluster. Another
-          one refuses it.
+          Incarnation of the broker that the request is for; see cluster. A different
+          incarnation refuses the request.
         checks:
           exact-len: uuid-size
   -
     name: deleted
     doc: |
-      A deleted topic, or a replica that this broker has lost to another one,
-      whose records are still on disk.
+      A deleted topic, or a replica that was moved to another broker, whose records are
+      still on disk.
     attributes:
       -
         name: broker
@@ -3684,7 +3696,7 @@ attribute-sets:
         name: bytes
         type: u64
         byte-order: big-endian
-        doc: Size of the segments on disk. Absent for some time after a start.
+        doc: Size of the segments on disk. Absent for some time after startup.
       -
         name: deleted-ms
         type: u64
@@ -3713,11 +3725,12 @@ attribute-sets:
         type: flag
         doc: |
           It is not a whole replica, but the end of one: records that may have been
-          committed, and that the leader lacks or that a start found behind damage.
+          committed, and that the leader lacks or that were found after a corrupt batch
+          at startup.
       -
         name: stray
         type: flag
-        doc: A start found this directory without a topic, or it is a replaced metadata log.
+        doc: This directory was found without a topic at startup, or it is a replaced metadata log.
       -
         name: pinned
         type: flag
@@ -3732,7 +3745,7 @@ attribute-sets:
           max-len: 255
   -
     name: latency-bucket
-    doc: How many took a time between two limits.
+    doc: The number of requests whose latency was between two limits.
     attributes:
       -
         name: limit-us
@@ -3748,7 +3761,7 @@ attribute-sets:
         doc: Number of requests since the broker was started or the topic was created.
   -
     name: latency
-    doc: How long one kind of requests took, as a histogram.
+    doc: How long one kind of request took, as a histogram.
     attributes:
       -
         name: broker
@@ -3767,10 +3780,9 @@ attribute-sets:
         type: u16
         byte-order: big-endian
         doc: |
-          Kafka's key of the API. For a topic it is 0 or 1, which also count
-          devices: 0 (Produce) is the time from the arrival of a batch to its
-          acknowledgement, 1 (Fetch) the time to hand out records, without the
-          wait for new ones.
+          Kafka's key of the API. For a topic it is 0 or 1, which also count devices: 0
+          (Produce) is the time from the arrival of a batch to its acknowledgement, 1
+          (Fetch) the time to return records, without the wait for new ones.
       -
         name: sum-us
         type: u64
@@ -3867,7 +3879,7 @@ attribute-sets:
         type: nest
         nested-attributes: credential
         multi-attr: true
-        doc: What is kept of the user's password, once for each mechanism.
+        doc: The stored credential for the user's password, once for each mechanism.
       -
         name: mechanism
         type: u8
@@ -3893,10 +3905,10 @@ attribute-sets:
   -
     name: quota
     doc: |
-      Limits for Kafka clients, in Kafka's words. They are for a user, a client id,
-      a user with a client id, or an IP address. An empty name stands for all that
-      have no quota of their own. A quota for a cgroup limits the processes that use
-      the devices instead.
+      Limits for Kafka clients, with Kafka's names. They are for a user, a client id, a
+      user with a client id, or an IP address. An empty name stands for all that have no
+      quota of their own. A quota for a cgroup limits the processes that use the devices
+      instead.
     attributes:
       -
         name: broker
@@ -3907,7 +3919,7 @@ attribute-sets:
       -
         name: user
         type: string
-        doc: Name of the user; "ANONYMOUS" if a client does not say who it is.
+        doc: Name of the user; "ANONYMOUS" if a client does not authenticate.
         checks:
           max-len: quota-name-max
       -
@@ -3926,24 +3938,24 @@ attribute-sets:
         name: producer-byte-rate
         type: u64
         byte-order: big-endian
-        doc: Bytes of Produce requests in a second. In quota-set, 0 removes the limit.
+        doc: Bytes of Produce requests per second. In quota-set, 0 removes the limit.
       -
         name: consumer-byte-rate
         type: u64
         byte-order: big-endian
-        doc: Bytes of Fetch responses in a second; likewise.
+        doc: Bytes of Fetch responses per second. In quota-set, 0 removes the limit.
       -
         name: request-percentage
         type: u64
         byte-order: big-endian
         doc: |
-          Time for which the broker works for the client, in thousandths of a
-          percent of one CPU; likewise.
+          Time for which the broker works for the client, in thousandths of a percent of
+          one CPU. In quota-set, 0 removes the limit.
       -
         name: connection-creation-rate
         type: u64
         byte-order: big-endian
-        doc: New connections in a second; likewise. Only for IP addresses.
+        doc: New connections per second. In quota-set, 0 removes the limit. Only for IP addresses.
       -
         name: op-id
         type: u32
@@ -3963,7 +3975,7 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Partitions that clients create and delete in a second, in thousandths. In
+          Partitions that clients create and delete per second, in thousandths. In
           quota-set, 0 removes the limit.
   -
     name: acl
@@ -4031,9 +4043,9 @@ attribute-sets:
   -
     name: credential
     doc: |
-      What is kept of a password for SCRAM (RFC 5802). The password itself is in no
-      message. Replies have the mechanism and the iterations only, unless the request
-      has secrets.
+      The stored credential of a password for SCRAM (RFC 5802). The password itself is
+      in no message. Replies have the mechanism and the iterations only, unless the
+      request has secrets.
     attributes:
       -
         name: mechanism
@@ -4126,7 +4138,7 @@ attribute-sets:
     name: audit
     doc: |
       A record of the audit trail. Its texts may come from clients: they need not be
-      UTF-8, a zero byte in them is replaced by "?", and very long ones are cut.
+      UTF-8, a zero byte in them is replaced by "?", and very long ones are truncated.
     attributes:
       -
         name: broker
@@ -4179,14 +4191,14 @@ attribute-sets:
       -
         name: name
         type: string
-        doc: Name of the resource; of an ACL, its principal.
+        doc: Name of the resource; for an ACL, its principal.
       -
         name: value
         type: string
         doc: |
-          Of a change, the rest of the ACL, the limits of the quota, owner, group and
-          mode, the config's value, the ids of a mapping, or the mechanism of the
-          user's password.
+          For a change, the rest of the ACL, the limits of the quota, owner, group and
+          mode, the config's value, the ids of a mapping, or the mechanism of the user's
+          password.
       -
         name: op-id
         type: u32
@@ -4266,10 +4278,10 @@ operations:
     -
       name: broker-new
       doc: |
-        Start a broker in this network namespace. The reply has the id of an
-        operation. EEXIST means that a broker is already running here or that
-        its name is in use, EAGAIN that the machine is hibernating. Configs and
-        listeners are checked before, so EEXIST also says that they are well-formed.
+        Start a broker in this network namespace. The reply has the id of an operation.
+        EEXIST means that a broker is already running here or that its name is in use,
+        EAGAIN that the machine is hibernating. Configs and listeners are checked first,
+        so EEXIST also implies that they are well-formed.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
@@ -4334,19 +4346,18 @@ operations:
     -
       name: broker-del
       doc: |
-        Stop the broker, even if its devices are open. Their readers get end of
-        file. Writers that opened them only for writing wait for the next start,
-        for at most delivery.timeout.ms; the others get ENODEV. Unless now or crash is given, the broker
-        first waits for the jobs that workers hold, for at most group.share.drain.timeout.ms,
-        and for the writes of devices that are under way. In a cluster it then
-        waits until the controller has moved its leaderships to other brokers, for at most
-        controlled.shutdown.timeout.ms.
-
-        With return-ms, the stop is only a pause for the devices, which the next broker-new of
-        the same name ends. A broker-del without return-ms turns the pause into a plain stop, even
-        if it fails with EALREADY or ENODEV because the broker is stopping or has stopped. One with
-        return-ms gives a broker that has stopped for a pause that much time anew, and fails with
-        ENODEV.
+        Stop the broker, even if its devices are open. Their readers get end of file.
+        Writers that opened them only for writing wait for the next startup, for at most
+        delivery.timeout.ms; the others get ENODEV. Unless now or crash is given, the
+        broker first waits for the jobs that workers hold, for at most
+        group.share.drain.timeout.ms, and for the writes of devices that are under way.
+        In a cluster it then waits until the controller has elected new leaders for its
+        partitions, for at most controlled.shutdown.timeout.ms. With return-ms, the stop
+        is only a pause for the devices, which the next broker-new of the same name
+        ends. A broker-del without return-ms turns the pause into a plain stop, even if
+        it fails with EALREADY or ENODEV because the broker is stopping or has stopped.
+        One with return-ms restarts the timer of a broker that has stopped for a pause
+        with the new value, and fails with ENODEV.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
@@ -4484,8 +4495,8 @@ operations:
     -
       name: partition-set
       doc: |
-        Delete the records of a partition before an offset. In a cluster any
-        broker takes the request, and the partition's leader does it.
+        Delete the records of a partition before an offset. In a cluster any broker
+        accepts the request, and the partition's leader carries it out.
       attribute-set: partition
       flags: [ admin-perm ]
       do:
@@ -5204,8 +5215,8 @@ operations:
     -
       name: topic-undel
       doc: |
-        Bring the topic back that was last deleted under a name, with its id,
-        configs, owner and records. In a cluster, the broker asks the controller.
+        Restore the topic that was last deleted under a name, with its id, configs,
+        owner and records. In a cluster, the broker asks the controller.
       attribute-set: deleted
       flags: [ admin-perm ]
       do:
@@ -5271,12 +5282,11 @@ operations:
       doc: |
         Serve the client of a connected TCP socket on which the kernel encrypts and
         decrypts (setsockopt TLS_TX and TLS_RX). Sent by the TLS daemon after the
-        handshake. The broker keeps the socket open after the daemon has closed it.
-        A socket that the module has already is refused (EBUSY), and so is one that
-        the client has reset (ENOTCONN).
-        The daemon of a cluster gives node instead of listener: the connection then
-        belongs to the listener at which the cluster knows this broker.
-        The default of principal is "User:" and the subject.
+        handshake. The broker keeps the socket open after the daemon has closed it. A
+        socket that the module already uses is refused (EBUSY), and so is one that the
+        client has reset (ENOTCONN). The daemon of a cluster gives node instead of
+        listener: the connection then belongs to the listener with which this broker is
+        registered in the cluster. The default of principal is "User:" and the subject.
       attribute-set: connection
       flags: [ admin-perm ]
       do:
@@ -5287,10 +5297,10 @@ operations:
     -
       name: transaction-get
       doc: |
-        Show one transactional id, or all that this broker coordinates in the
-        order of their names. Needs CAP_NET_ADMIN, since who knows an id and its
-        producer can end its transaction. EAGAIN means that the broker is still
-        loading them, EREMOTE that another broker coordinates the id.
+        Show one transactional id, or all that this broker coordinates in the order of
+        their names. Needs CAP_NET_ADMIN, since anybody who knows an id and its producer
+        can end its transaction. EAGAIN means that the broker is still loading them,
+        EREMOTE that another broker coordinates the id.
       attribute-set: transaction
       flags: [ admin-perm ]
       do:
@@ -5329,7 +5339,7 @@ operations:
           attributes: [ broker, id ]
     -
       name: user-set
-      doc: Create a user, or replace the passwords that the request has.
+      doc: Create a user, or replace the passwords that are in the request.
       attribute-set: user
       flags: [ admin-perm ]
       do:
@@ -5363,7 +5373,9 @@ operations:
           attributes: [ name, op-id ]
     -
       name: quota-set
-      doc: Change the limits that the request has, and leave the others of the entity as they are.
+      doc: |
+        Change the limits that are in the request, and leave the others of the entity as
+        they are.
       attribute-set: quota
       flags: [ admin-perm ]
       do:
@@ -5406,9 +5418,9 @@ operations:
     -
       name: entry-set
       doc: |
-        Tell a broker of entries of its cluster's metadata. Sent by the cluster's
-        daemon. After an error the broker refuses further ones until all are sent
-        again (restart).
+        Send entries of the cluster's metadata to a broker. Sent by the cluster's
+        daemon. After an error the broker refuses further ones until all are sent again
+        (restart).
       attribute-set: entry-list
       flags: [ admin-perm ]
       do:
@@ -5451,7 +5463,7 @@ operations:
     -
       name: audit-ntf
       doc: |
-        A record of the audit trail. In a second there are at most 16 of each kind of
+        A record of the audit trail. Per second there are at most 16 of each kind of
         refusal, 256 requests and 256 changes.
       attribute-set: audit
       mcgrp: audit
@@ -5508,7 +5520,9 @@ operations:
           attributes: [ broker, fd ]
     -
       name: mapping-set
-      doc: Map a principal to a Unix user, or to another one. Open connections follow.
+      doc: |
+        Map a principal to a Unix user, or to another one. The change applies to open
+        connections.
       attribute-set: mapping
       flags: [ admin-perm ]
       do:
@@ -5530,7 +5544,7 @@ operations:
           attributes: [ broker, principal, uid, gid, group ]
     -
       name: mapping-del
-      doc: Delete the mapping of a principal. Open connections follow.
+      doc: Delete the mapping of a principal. The change applies to open connections.
       attribute-set: mapping
       flags: [ admin-perm ]
       do:
@@ -5656,9 +5670,9 @@ operations:
       doc: |
         Show the unfinished jobs of a share group in one partition, by offset, as the
         coordinator has stored them. The request needs group, topic and partition. The
-        last message has only an offset: the first one that the group has not come to.
-        The dump is empty if the group has no start in the partition. Refused with
-        EOPNOTSUPP in a cluster below level 7.
+        last message has only an offset: the first one that the group has not reached.
+        The dump is empty if the group has no start offset in the partition. Refused
+        with EOPNOTSUPP in a cluster below level 7.
       attribute-set: job
       dump:
         pre: kbroker-nl-backlog-dump-start
