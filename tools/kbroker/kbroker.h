@@ -194,7 +194,7 @@ int kb_each_arg(int argc, char **argv, int (*one)(const char *arg, void *context
 bool kb_confirm(const char *question);
 
 /* error.c */
-#define KB_HINT_RESCUE "if most nodes are lost for good, see 'kbroker cluster rescue'"
+#define KB_HINT_RESCUE "if most nodes are permanently lost, see 'kbroker cluster rescue'"
 const char *kb_joint(void);
 const char *kb_program(void);
 char *kb_advice(const char *text);

@@ -73,7 +73,7 @@ class Operator:
             os.makedirs(machine.dir)
         elif "without another node" in done.said and self.world.nodes() == [machine]:
             machine.reset()
-        elif done.status and not re.search("has not joined the cluster yet|runs, but cannot use its log", done.said):
+        elif done.status and not re.search("has not joined the cluster yet|is running, but cannot use its log", done.said):
             self.replace_disk(machine)
 
     def mend(self, machine, problem):

@@ -161,7 +161,7 @@ def watched():
 def age():
     os.makedirs(PLACE)
     call("backup", f"{PLACE}/none/none", "--warn-after", "1s")
-    say(comes_true(lambda: any("no whole backup" in each["text"] for each in watched()["attention"])), "top warns of backups that keep failing")
+    say(comes_true(lambda: any("no complete backup" in each["text"] for each in watched()["attention"])), "top warns of backups that keep failing")
     shutil.rmtree(f"{AGES}/kbroker")
     began = now_ms()
     kbroker("backup", PLACE, "--warn-after", "1d")

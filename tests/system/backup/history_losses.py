@@ -134,7 +134,7 @@ def deleted():
     equal("but only once", "deleted" in place.save(), False)
     add("d", numbered(0, 4))
     ends_with("a mirror without a position has saved nothing", 0, (*delete, "--now"),
-              "__mirror:hub had not saved up to 4 ", "cannot be brought back")
+              "__mirror:hub had not saved up to 4 ", "cannot be restored")
 
 
 def emptied():

@@ -172,7 +172,7 @@ def floods(monitor):
 def main():
     topic("t")
     done = as_nobody("kbroker", "monitor", "--audit", "--timeout-ms", "0")
-    say(done.returncode == 1 and "only root may" in done.stderr, "the trail is for root", done.stderr)
+    say(done.returncode == 1 and "this requires root" in done.stderr, "the trail is for root", done.stderr)
     monitor = Monitor("--json")
     try:
         for test in changes, devices, clients, forged, floods:

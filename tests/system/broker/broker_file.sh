@@ -44,9 +44,9 @@ check_equal "its configs" "$(config num.partitions) $(config auto.create.topics.
 check_equal "its listener" "$(json 'd[0]["address"], d[0]["port"]' kbroker listener list --json)" "127.0.0.1 9092"
 
 kbroker broker alter --config num.partitions=4 >"$T_TMP/said" 2>&1
-check "alter warns of a config that the file has" grep -q "sets num.partitions=3, which returns" "$T_TMP/said"
+check "alter warns of a config that the file has" grep -q "sets num.partitions=3, which applies again" "$T_TMP/said"
 kbroker broker alter --config max.connections=50 >"$T_TMP/said" 2>&1
-check "and says what the file does not have" grep -q "does not have this change" "$T_TMP/said"
+check "and says what the file does not have" grep -q "does not contain this change" "$T_TMP/said"
 kbroker broker alter --config num.partitions=3 >"$T_TMP/said" 2>&1
 check_equal "but nothing if they agree" "$(cat "$T_TMP/said")" ""
 

@@ -50,7 +50,7 @@ check "the listener can be deleted" kbroker listener delete 10.99.0.9:9095
 
 refused "a word for a number" "line 1" num.partitions=many
 refused "a number out of range" "line 1" num.partitions=0
-refused "another directory" "another directory" log.dirs=/run
+refused "another directory" "a directory other than" log.dirs=/run
 refused "another id" "must stay 1" node.id=7
 refused "a foreign address" "no address" listeners=PLAINTEXT://192.0.2.1:9092
 check "a single config is taken" kbroker broker restart --config num.partitions=2

@@ -206,7 +206,7 @@ def void():
     log = subprocess.run(("dmesg",), stdout=subprocess.PIPE, text=True, errors="replace").stdout
     say("topic t: compression.type=lz4 has no effect" in log, "the kernel does for clients", log)
     said = kbroker("broker", "alter", "--config", "min.insync.replicas=2")
-    say("min.insync.replicas=2 counts as 1" in said, "more replicas in sync than there are", said)
+    say("min.insync.replicas=2 is treated as 1" in said, "more replicas in sync than there are", said)
 
 
 def asked(*argv):
@@ -225,7 +225,7 @@ def member():
     _, said = restart("min.insync.replicas=1")
     say("warning: min.insync.replicas=1 lets new topics" in said, "a member warns of less than the default majority", said)
     _, said = restart("min.insync.replicas=3")
-    say("min.insync.replicas counts only for topics that are created from now on" in said, "a member names the topics that it counts for", said)
+    say("min.insync.replicas applies only to topics that are created from now on" in said, "a member names the topics that it counts for", said)
     kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1", "--rack", "r1")
     netlink = Client()
     netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 4))

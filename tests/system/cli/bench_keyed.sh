@@ -62,7 +62,7 @@ check_equal "a latency counts from when the record was due" \
 	"$(json 'round(d["results"][0]["max_us"] / 1e6)' <"$T_TMP/late")" 3
 check_fails "records of others spoil a run" "got .* records, but" disturbed mixed intrude
 
-check_fails "an unknown authority" "from an unknown authority" compare $tls --keyed
+check_fails "an unknown authority" "by an unknown CA" compare $tls --keyed
 check_fails "another host" "is for another host" compare SSL://127.0.0.2:9094 --ca "$cert"
 check_fails "a key for --ca" "has no certificate" compare $tls --ca "$T_TMP/key.pem"
 check_fails "TLS without SSL://" "for TLS, write SSL://" compare 127.0.0.1:9093

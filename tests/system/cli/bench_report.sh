@@ -23,7 +23,7 @@ check_fails "a broker in use needs consent" "the broker has topics" report
 check "--dry-run tells the plan" grep -q "17 runs .* 127.0.0.1:9092" <(report --dry-run 2>&1)
 check_fails "too little room" "more than half of the free space" report --yes --max-bytes 500G
 check_fails "a file that exists" "cannot create .*exists" report --yes "$T_TMP/start"
-check_fails "replicas without a cluster" "in no cluster" report --yes --replication-factor 3
+check_fails "replicas without a cluster" "not in a cluster" report --yes --replication-factor 3
 check_equal "these have written no report" "$(ls)" ""
 
 report --yes . >../shown

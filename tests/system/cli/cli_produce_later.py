@@ -76,7 +76,7 @@ def refusals(name):
     kbroker("topic", "alter", name, "--config", "retention.ms=1d")
     for options, status, words in ((["--delay", "10"], 2, "needs a unit"), (["--delay", "10M"], 2, "is not a duration"),
                                    (["--at", "10m"], 2, "give it to --delay"), (["--at", "soon"], 2, "is not a time"),
-                                   (["--at", "1798091634"], 2, "if it counts seconds"), (["--at", "now", "--delay", "1s"], 2, "together"),
+                                   (["--at", "1798091634"], 2, "if it is in seconds"), (["--at", "now", "--delay", "1s"], 2, "together"),
                                    (["--at", "0900"], 2, "like 09:00"), (["--at", "2027"], 2, "like 09:00"),
                                    (["--delay", "25h"], 1, "retention.ms=TIME"), (["--at", "in 2 days"], 1, "keeps it only for 24.0 h"),
                                    (["--delay", "2h", "--timestamp", "-23h"], 1, "keeps it only")):

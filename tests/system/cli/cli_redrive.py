@@ -98,7 +98,7 @@ def gone(name):
     equal("other records at the same offsets are not redriven", (counts(done), remaining(name, name)), ((0, 0, 3), []))
     advice = done.stderr.split("'")[1].replace("-- COMMAND", "--count 3 cat").split()
     equal("the command that the warning names works on the letters", kbroker(*advice[1:]).splitlines(),
-          [f"kbroker work: created group NEW; 3 jobs wait in topic dlq.{name}.{name}", "abc"])
+          [f"kbroker work: created group NEW; 3 jobs are waiting in topic dlq.{name}.{name}", "abc"])
 
 
 def partly_gone(name):

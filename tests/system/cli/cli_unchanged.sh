@@ -35,13 +35,13 @@ refused "a listener that must authenticate" "needs SASL" --listener :9092 --conf
 refused "a file as mount point" "cannot mount" --mount "$T_TMP/file"
 refused "a mount point without a parent" "cannot create directory" --mount "$T_TMP/no/where"
 start --config listeners.require.authentication=true && broker_stop
-check_fails "a late failure says what it has stored" "has stored its owner, group, mode and configs" \
+check_fails "a late failure says what it has stored" "stored the broker's owner, group, mode and configs" \
 	start --listener :9092 --config num.partitions=2
-check_equal "and only if it has" "$(start --listener :9092 --config num.partitions=2 2>&1 | grep -c 'has stored')" 0
+check_equal "and only if it has" "$(start --listener :9092 --config num.partitions=2 2>&1 | grep -c 'command stored')" 0
 rm -rf "$T_DIR"
 mkdir "$T_DIR"
 ln -s "$T_TMP/nowhere" "$T_TMP/link"
-check_fails "or initialized" "has initialized $T_DIR for node 5" start --id 5 --mount "$T_TMP/link"
+check_fails "or initialized" "command initialized $T_DIR for node 5" start --id 5 --mount "$T_TMP/link"
 
 # --- topic delete ----------------------------------------------------------------
 broker_start --listener 127.0.0.1:9092

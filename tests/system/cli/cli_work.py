@@ -145,7 +145,7 @@ def restart(name):
     say(says(worker, "waiting for topic") and not has_device(worker.pid) and not is_dead(pid),
         "when the broker stops, a busy worker closes its device")
     os.kill(pid, signal.SIGTERM)
-    say("had gone back to the queue" in worker.stderr.readline(), "it reports the job that it has lost")
+    say("had returned to the queue" in worker.stderr.readline(), "it reports the job that it has lost")
     kbroker("broker", "start", "--dir", DIR)
     os.kill(int(worker.stdout.readline()), signal.SIGTERM)
     ends("it goes on after the start", worker, 0, "is back")

@@ -93,7 +93,7 @@ def released(name):
     os.kill(int(worker.stdout.readline().split()[1]), signal.SIGTERM)
     shows("a job that comes to the same worker again gets the answer of its second command", name, accepted=1, working=0)
     os.kill(first, signal.SIGKILL)
-    ends("the first command has lost it", worker, 0, "killed by signal 9; the job had gone back")
+    ends("the first command has lost it", worker, 0, "killed by signal 9; the job had returned")
     equal("and does not bring it back", left(name), [])
 
 

@@ -41,7 +41,7 @@ def later(name):
     said, told = worker.communicate(timeout=60)
     attempts, times = zip(*(map(int, line.split()) for line in said.splitlines()))
     equal("a status that means later costs no attempt", attempts, (1, 1, 1))
-    say(times[1] - times[0] >= 190 and times[2] - times[1] >= 190 and "put off for 200 ms" in told, "the job waits for its delay", said + told)
+    say(times[1] - times[0] >= 190 and times[2] - times[1] >= 190 and "delayed for 200 ms" in told, "the job waits for its delay", said + told)
     for text, words in ("75", "like 75=5m"), ("75=5", "needs a unit"), ("65=5m", "rejects"), ("0=5m", "1 to 255"), ("75=8d", "range"):
         ends(f"--later {text} is refused", start(name, f"--later {text}", "true"), 2, words)
 
@@ -66,11 +66,11 @@ def retries(name):
 
 def created(name):
     put(name, *numbered(3))
-    ends("a new group is announced with its jobs", start(name, "-c 1", "true"), 0, f"created group {name}; 3 jobs wait in topic {name}")
+    ends("a new group is announced with its jobs", start(name, "-c 1", "true"), 0, f"created group {name}; 3 jobs are waiting in topic {name}")
     equal("a worker of a sound queue says nothing", ends("the next worker ends", start(name, "--idle 50ms", "true"), 0), "")
     topic("second")
     put("second", b"a")
-    ends("a new topic is announced", start(name, "--then second -c 1", "true"), 0, f"added topic second to group {name}; 1 job waits")
+    ends("a new topic is announced", start(name, "--then second -c 1", "true"), 0, f"added topic second to group {name}; 1 job is waiting")
 
 
 def dropping(name):
@@ -154,7 +154,7 @@ def throttled(name):
             "a second worker opens the queue")
         stopped.terminate()
         ends("a signal ends that wait as any other", stopped, 0)
-        ends("a long throttle makes it fail", worker, 1, f"jobs wait in topic {name}", "kbroker quota list")
+        ends("a long throttle makes it fail", worker, 1, f"jobs are waiting in topic {name}", "kbroker quota list")
     finally:
         kbroker("quota", "remove", "--cgroup", "/")
 

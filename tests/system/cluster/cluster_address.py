@@ -133,7 +133,7 @@ def refusals(node):
     conf = pathlib.Path(node.daemon_dir, "daemon.conf")
     before = conf.read_text()
     write(f"{ROOT}/sasl.properties", f"listeners=SASL_PLAINTEXT://{node.host}:{PORT}\n")
-    for pattern, *argv in (("neither an IP address nor a host name", "10.99.0.256"), ("stands for all addresses", "0.0.0.0"),
+    for pattern, *argv in (("neither an IP address nor a host name", "10.99.0.256"), ("is a wildcard address", "0.0.0.0"),
                            ("cannot resolve 'nowhere.test'", "nowhere.test"), ("give this machine the address first", "10.99.0.77"),
                            ("port of Kafka clients", f"{node.address}:9092"), ("lacks the id", "1=a.test", "b.test"),
                            ("would not apply to the new address", node.address, "--config", f"{ROOT}/sasl.properties"),

@@ -71,7 +71,7 @@ def logins(one, two, three):
     two.start_broker(listen=False)
     say(refuses(two, "add --sasl", *join) and str(PORT) not in two.run("listener", "list"), "a running broker gets no listener")
     one.stop_broker()
-    say(refuses(two, "no broker of the cluster says", *join), "it is refused if no broker answers, too")
+    say(refuses(two, "no broker of the cluster reported", *join), "it is refused if no broker answers, too")
     equal("--no-sasl joins", two.set_up(*join, "--no-sasl")[0], 0)
     for node in one, two:
         node.kill_daemon()

@@ -97,7 +97,7 @@ def main(nodes):
 
     with open(f"{kept(three)[0]}/{0:020}.log", "r+b") as log, open(f"{kept(three)[0]}/{1000:020}.log", "wb"):
         log.write(bytes(os.path.getsize(log.name)))
-    say(fails(undelete(three, "--partition", "1", "--as", "none"), 1, "damaged at offset 0 (zero bytes"),
+    say(fails(undelete(three, "--partition", "1", "--as", "none"), 1, "corrupt at offset 0 (zero bytes"),
         "so are zeros in the place of records")
 
     move(nodes, "1,2,3")

@@ -85,7 +85,7 @@ def cut_off(node):
         node.run("broker", "restart", "--timeout", "1s")
     except RuntimeError as error:
         said = str(error)
-    say("not back in its cluster" in said, "a node that is cut off says so", said)
+    say("not rejoined its cluster" in said, "a node that is cut off says so", said)
     say(time.monotonic() - began < 60, "its stop does not wait for the write's timeout")
     shape(node, "delay", "1ms")
     writer.join()

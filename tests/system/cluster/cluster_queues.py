@@ -167,7 +167,7 @@ def planned_stop(nodes):
             told = node.run("work", name, "--group", "g", "--idle", "10ms", "--", "true")
         except RuntimeError as error:
             told = str(error)
-        say("waits for a broker that is stopping" in told, f"kbroker work --idle fails while {whose} withholds jobs")
+        say("is waiting for a broker that is stopping" in told, f"kbroker work --idle fails while {whose} withholds jobs")
     equal("J21 it waits for a job that its worker has from another node", (far.say("accept"), far.idle(0.3), stopper.is_alive()), (0, True, True))
     equal("J21 and then hands its partition over", (near.say("accept"), stopper.result().returncode, far.read(), far.say("accept")), (0, 0, b"next\n", 0))
 

@@ -72,12 +72,12 @@ def main(nodes):
     os.rename(two.dir, two.dir + ".away")
     does("a rescue is interrupted", two, "cluster rescue --yes --survivors 1,2", str(authority), 1)
     os.rename(two.dir + ".away", two.dir)
-    follow = printed(does("it goes on, and waits for the other survivor", two, "cluster rescue", "have followed: 1"))
+    follow = printed(does("it goes on, and waits for the other survivor", two, "cluster rescue", "have joined: 1"))
     say(authority.read_bytes() != old, "the authority is a new one")
     does("that one begins no second cluster", one, "cluster rescue --yes", "run the command that it printed", 1)
-    does("a node that was given up cannot follow", three, follow, "does not wait for node 3", 1)
+    does("a node that was given up cannot follow", three, follow, "is not waiting for node 3", 1)
     does("the survivor follows", one, follow, "cluster join")
-    does("which can be repeated", one, follow, "has begun before")
+    does("which can be repeated", one, follow, "was started earlier")
     say(whole((one, two), "both"), "both come to be in sync")
     for topic, values in {"both": "abc", "first": "abc", "second": "ac", "later": "bc", "unheard": "c"}.items():
         two.write(topic, "c")
@@ -89,7 +89,7 @@ def main(nodes):
     one.write("both", "d")
     equal("with its records", one.values("both"), list("abcd"))
 
-    does("the rescue of two old nodes begins", three, "cluster rescue --yes --survivors 4", "have followed: 4")
+    does("the rescue of two old nodes begins", three, "cluster rescue --yes --survivors 4", "have joined: 4")
     does("the second one is given up after all", three, "cluster leave --id 4")
     say(comes_true(lambda: three.values("second") == ["a", "b"]), "the first one goes on alone")
 

@@ -40,7 +40,7 @@ rm $daemon/tls-ca.pem
 check "the daemon writes a lost certificate again" comes_true 60 test -s $daemon/tls-ca.pem
 kbroker broker stop --now
 sed -i.whole '/^broker.tls/,$d' $daemon/daemon.conf
-check_fails "a daemon.conf that is cut short opens no listener" "cut short" kbroker cluster start
+check_fails "a daemon.conf that is cut short opens no listener" "truncated" kbroker cluster start
 mv $daemon/daemon.conf{.whole,}
 cp "$T_DIR/meta.properties" "$T_TMP"
 for damage in 's/=.*/=AAECAwQFBgcICQoLDA0ODw/' d; do
@@ -70,5 +70,5 @@ check "a cluster begins at a listener without admin requests" kbroker cluster in
 restart >/dev/null
 check_equal "which has none after the next start" "$(kbroker listener list | grep -cw data)" 1
 rm $daemon/socket
-check_fails "a lost socket is named" "runs, but its socket is missing" kbroker cluster status
+check_fails "a lost socket is named" "is running, but its socket is missing" kbroker cluster status
 done_testing

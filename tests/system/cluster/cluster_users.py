@@ -105,7 +105,7 @@ def required(nodes):
         return client.produce("copied", 0, batch())[0] == 0
     say(comes_true(lambda: any(is_stored(node) for node in nodes)), "their records reach all replicas")
     out = nodes[0].run("listener", "add", f"{nodes[0].address}:9099")
-    say("serves no Kafka clients that do not authenticate" in out, "the command warns of such a listener", out)
+    say("refuses unauthenticated Kafka clients" in out, "the command warns of such a listener", out)
 
 
 def main(nodes):

@@ -197,7 +197,7 @@ def consume(name):
              "--group h --exit": values[300:]}
     stop()
     processes = [command("consume", name, "--wait", *mode.split()) for mode in modes]
-    say(all(b"does not run" in each.stderr.readline() for each in processes),
+    say(all(b"is not running" in each.stderr.readline() for each in processes),
         "consume --wait says that it waits for the first start")
     start()
     wait_for(lambda: all(select.select([each.stdout], [], [], 0)[0] for each in processes))

@@ -67,10 +67,10 @@ def commands():
     quota("remove", "--user", "bob the builder", "--client-id", "a%b")
     quota("remove", "--default-ip")
     equal("and then all", listed(), [])
-    for argv, text in ((("set", "--producer-byte-rate", "1"), "for whom"), (("set", "--user", "x"), "which limit"),
+    for argv, text in ((("set", "--producer-byte-rate", "1"), "has no subject"), (("set", "--user", "x"), "no limit was given"),
                        (("set", "--ip", "192.0.2.1", "--producer-byte-rate", "1"), "is not for IP addresses"),
                        (("set", "--user", "x", "--connection-creation-rate", "1"), "for IP addresses only"),
-                       (("set", "--user", "x", "--default-user", "--producer-byte-rate", "1"), "exclude"),
+                       (("set", "--user", "x", "--default-user", "--producer-byte-rate", "1"), "cannot be used together"),
                        (("set", "--user", "x", "--request-percentage", "many"), "not a percentage"),
                        (("set", "--ip", "here", "--connection-creation-rate", "1"), "not an IP address"),
                        (("remove", "--user", "x"), "no such quota")):

@@ -56,7 +56,7 @@ def terminal():
     if not pid:
         os.execvp("kbroker", ["kbroker", "user", "add", "terry"])
     said = b""
-    for prompt in (b"New password: ", b"Once more: "):
+    for prompt in (b"New password: ", b"Repeat the password: "):
         while prompt not in said:
             said += os.read(master, 1000)
         os.write(master, b"typed\n")

@@ -149,7 +149,7 @@ def rights():
     say("all users must be able" in explained(ONE), "the check names that cause")
     os.chmod(f"{WORK}/private", 0o644)
     kbroker("listener", "delete", "127.0.0.1:9092")
-    say("good, but cannot log in" in explained(ONE), "the check also judges the broker's set-up")
+    say("valid, but cannot log in" in explained(ONE), "the check also judges the broker's set-up")
 
 
 def main():

@@ -80,7 +80,7 @@ def small():
     token = "A" * 64
     nodes = zero, one, two = make_nodes(3, token)
     start_all([zero], "--topic", "wide:6", "--rack", "a", peers=names(1))
-    ends("the last node cannot leave", zero.exec("kbroker", "cluster", "leave"), 1, "last one")
+    ends("the last node cannot leave", zero.exec("kbroker", "cluster", "leave"), 1, "last node")
     start_all([one, two], "--rack", "b", peers=names(3))
     rebalance(zero)
     equal("nodes found and join with their racks", [rack_of(two, 0), rack_of(zero, 1)], ["a", "b"])
@@ -96,7 +96,7 @@ def small():
          "(?s)another token.*no controller")
     ends("a node stays under any of its names", shrink(token, f"KAFKA0,kafka1,{two.address}"), 0,
          "none has to leave")
-    ends("a node can leave by itself", two.exec("kbroker", "cluster", "leave"), 0, "next start")
+    ends("a node can leave by itself", two.exec("kbroker", "cluster", "leave"), 0, "next starts")
     check_retired(two)
     ends("it founds no cluster of its own", two.start(peers=two.name).end(), 1, LEFT)
     zero.exec("kbroker", "cluster", "handover", "--to", 1)

@@ -94,11 +94,11 @@ def settings_of_kafka():
             "kbroker listener add --sasl --sasl-mechanism plain 127.0.0.1:7000"), 1, "needs TLS")
         ends("a listener for Unix users is refused with the reason",
              broker.exec("kbroker", "listener", "add", "--unix-users", "127.0.0.1:7000"), 1,
-             "does not know the host's processes")
+             "cannot see the host's processes")
     file = write("unix.properties",
                  "listeners=PLAINTEXT://127.0.0.1:7000\nunix.users.listener.names=PLAINTEXT\n")
     ends("also in a file", call("--temporary", "-c", file, "--", "true"), 1,
-         "does not know the host's processes")
+         "cannot see the host's processes")
     ends("a misspelt config fails the start",
          call("--temporary", "-c", "log.retention.hour=1", "--", "true"), 1, "log.retention.hour")
     ends("so does security that is missing", call("-c", "principal.builder.class=Own"), 1,

@@ -180,7 +180,7 @@ def cluster():
             "it names that node's partitions, and has the records of the others", answer)
         equal("another one crashes", call("node", "crash", 2, "--data", broker.data)[0], 0)
         errors = page.get("/browse", topic="wide", back=1)["errors"]
-        say(errors[-1]["partition"] == 499 and "out of time" in errors[-1]["error"],
+        say(errors[-1]["partition"] == 499 and "timed out" in errors[-1]["error"],
             "the waits for hundreds of partitions have one deadline", errors[-3:])
 
 

@@ -45,7 +45,7 @@ async function desktop() {
   await page.goto(url);
   await page.getByLabel("Token").fill("a-wrong-token-of-some-length");
   await page.getByRole("button", { name: "Open" }).click();
-  await page.getByText("This is not the token.").waitFor();
+  await page.getByText("The token is incorrect.").waitFor();
   say(true, "a wrong token is refused");
   await page.screenshot({ path: `${dir}/login.png` });
   await page.getByLabel("Token").fill(token);
@@ -139,7 +139,7 @@ async function alone() {
   const { context, page, faults } = await open({ viewport: { width: 1280, height: 900 } });
   writeFileSync(`${dir}/alone`, "");
   await page.goto(`${url}/#${token}`);
-  await page.locator("#notices li.error", { hasText: "finds no controller" }).waitFor();
+  await page.locator("#notices li.error", { hasText: "cannot reach a controller" }).waitFor();
   say(true, "a cluster without a majority needs attention");
   say(await page.locator("#brokers .badge", { hasText: "controller" }).count() === 0, "no broker has the controller then");
   await page.screenshot({ path: `${dir}/alone.png`, fullPage: true });

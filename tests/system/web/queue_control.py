@@ -62,7 +62,7 @@ def names(name):
     for command in "cancel", "release":
         ends_with(f"{command} takes a job with its topic", 1, ("group", command, name, f"{name}/0/1"), f"job 0:1 of topic {name}: the partition does not")
     ends_with("which the group has to use", 1, ("group", "cancel", name, "unused/0/0"), "does not work on topic unused")
-    ends_with("and --topic must not contradict", 2, ("group", "cancel", name, f"{name}/0/0", "--topic", "unused"), "is not of topic")
+    ends_with("and --topic must not contradict", 2, ("group", "cancel", name, f"{name}/0/0", "--topic", "unused"), "does not belong to topic")
     equal("no group and no config has come of that", ([group["group"] for group in json.loads(kbroker("group", "list", "--json"))], kbroker("group", "configs")),
           ([group["group"] for group in json.loads(before[0])], before[1]))
     equal("nor a further topic of the queue", [at["topic"] for at in described(name)["offsets"]], [name])
@@ -175,7 +175,7 @@ def single(name):
         kbroker("group", "release", name, "0:2")
         kbroker("group", "cancel", name, "0:3")
         equal("a worker has lost a job that was cancelled or released", [outcome(worker.ack, ACCEPT, job) for job in jobs[:2]], ["ESTALE"] * 2)
-        ends_with("a job is cancelled only once", 1, ("group", "cancel", name, "0:0"), "finished already")
+        ends_with("a job is cancelled only once", 1, ("group", "cancel", name, "0:0"), "already finished")
         ends_with("and a waiting one is not released", 1, ("group", "release", name, "0:1"), "neither held nor delayed")
         crash()
     equal("the changes were on disk", list(map(brief, remaining(name, name))), [(b"1", 1), (b"2", 2), (b"later", 1)])
@@ -254,7 +254,7 @@ def retries(name):
     equal("unless the topic waits for the group", kbroker("group", "alter", "slow", "--retry-for", "2d"), "")
     kbroker("group", "alter", "slow", "--delete-config", "share.retry.backoff.max.ms")
     ends_with("a back-off above its maximum gets a warning", 0, ("group", "alter", "slow", "--config", "share.retry.backoff.ms=600000"),
-              "cuts each pause to 60000 ms")
+              "limits each backoff to 60000 ms")
     equal("and one within it none", kbroker("group", "alter", "slow", "--config", "share.retry.backoff.max.ms=10m"), "")
     planned("1s")
     put(name, b"job")

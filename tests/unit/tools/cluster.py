@@ -250,7 +250,7 @@ def garbage():
 # --- topics --------------------------------------------------------------------
 
 def partitions():
-    exchange("reassign one partition", [DONE], ["cluster", "reassign", "orders/4", "--replicas", "3,1"], says="the move has begun",
+    exchange("reassign one partition", [DONE], ["cluster", "reassign", "orders/4", "--replicas", "3,1"], says="the move has started",
              asked=[message(REASSIGN, replica("orders", 4, 3, 1))])
     exchange("and two", [DONE, DONE], ["cluster", "reassign", "orders/4", "more/0", "-r", "1"],
              asked=[message(REASSIGN, replica("orders", 4, 1)), message(REASSIGN, replica("more", 0, 1))])
@@ -259,7 +259,7 @@ def partitions():
              "cannot reassign orders/4: broker 9 is not registered",
              [message(REASSIGN, replica("orders", 4, 9))])
     exchange("the moves before a refused one are named", [DONE, DONE, refusal(EBUSY, "no")],
-             ["cluster", "reassign", "a/0", "a/1", "a/2", "a/3", "-r", "1"], 1, "has begun to move these partitions: a/0, a/1\n",
+             ["cluster", "reassign", "a/0", "a/1", "a/2", "a/3", "-r", "1"], 1, "has started to move these partitions: a/0, a/1\n",
              [message(REASSIGN, replica("a", number, 1)) for number in range(3)])
     exchange("a malformed partition moves none", [], ["cluster", "reassign", "a/0", "a", "-r", "1"], 2, "is not TOPIC/PARTITION", [])
     exchange("and elects none", [], ["cluster", "elect", "a/0", "a"], 2, "is not TOPIC/PARTITION", [])
@@ -364,13 +364,13 @@ def directory():
     rekey = ("cluster", "rekey", *there)
     expect("rekey without a token", run(*rekey), 2, "give --new")
     expect("or with two", run(*rekey, "--new", "--token", token), 2, "give --new")
-    expect("rekey with the same token", run(*rekey, "--token", token), 1, "has that token already")
+    expect("rekey with the same token", run(*rekey, "--token", token), 1, "already has that token")
     expect("or with another cluster's", run(*rekey, "--token", "B" + token[1:]), 1, "another cluster")
     made = run(*rekey, "--new").stdout.split()[-1]
     say(made[:21] == token[:21] and made != token and made in run("cluster", "token", *there).stdout, "rekey makes a new secret", made)
     expect("or takes one", run(*rekey, "--token", "-", input=token + "\n"), 0, "")
     expect("which the node then has", run("cluster", "token", *there), 0, token)
-    expect("also with spaces and CRLF", run(*rekey, "--token", "-", input=f" {token} \r\n"), 1, "has that token already")
+    expect("also with spaces and CRLF", run(*rekey, "--token", "-", input=f" {token} \r\n"), 1, "already has that token")
     with open(f"{where}/secret", encoding="ascii") as secret:
         digits = secret.read().strip()
     for encoding in "utf-8-sig", "utf-16":
@@ -441,7 +441,7 @@ def joining():
     shutil.rmtree(node.dir)
     for address in "0.0.0.0", "::":
         done = node.join("--address", address)
-        say(done.returncode == 2 and "stands for all addresses" in done.stderr, f"{address} is no node's", done.stderr)
+        say(done.returncode == 2 and "is a wildcard address" in done.stderr, f"{address} is no node's", done.stderr)
     for host in "fe80::1%lo", "fe80:1111:2222:3333:4444:5555:6666:7777%4294967295":
         done = node.join("--address", "192.0.2.7", host=host)
         say(done.returncode == 1 and "cannot join the cluster" in done.stderr, f"nor is {host}", done.stderr)

@@ -59,8 +59,8 @@ def plans():
         exchange(f"--rate {word}", [PLAN], [*REBALANCE, "--dry-run", "--rate", word],
                  asked=[message(K.PLAN, goal(K.TO_REBALANCE, u64(K.GOAL_RATE, rate)))])
     for line, says in (("cluster rebalance --rate 50", "as in 50M"), ("cluster rebalance --rate 1Gbit", "bytes per second"),
-                       ("cluster rebalance --cancel --dry-run", "does not go with"), ("cluster leave --cancel --dry-run", "does not go with"),
-                       ("cluster rebalance -f x -r 2", "does not go with"), ("cluster heal on --after 15", "with a unit"),
+                       ("cluster rebalance --cancel --dry-run", "cannot be used with"), ("cluster leave --cancel --dry-run", "cannot be used with"),
+                       ("cluster rebalance -f x -r 2", "cannot be used with"), ("cluster heal on --after 15", "with a unit"),
                        ("cluster heal on --after 0s", "between a second"), ("cluster heal yes", "'on' or 'off'"),
                        ("cluster maintenance off --dry-run", "only for 'on'"), ("topic alter t -p 2 --dry-run", "only for --replication"),
                        ("topic alter t -p 2 -r 2 --dry-run", "two commands"), ("topic alter t -r 0", "outside the range")):
@@ -82,7 +82,7 @@ def waits():
     exchange("a cancellation is no success", [PLAN, SET, outlook(0, cancelled=51)], REBALANCE, 1, "cancelled")
     exchange("unless it was for another goal", [PLAN, SET, outlook(1, EVEN, cancelled=51), outlook(0, cancelled=51), IDLE], REBALANCE)
     exchange("nor is an end that leaves the brokers uneven", [PLAN, SET, IDLE, IDLE + text(K.A_MESSAGE, "no room")], REBALANCE, 1,
-             "short of its goal: no room")
+             "before the brokers were balanced: no room")
     exchange("--no-wait says how to cancel", [PLAN, SET], [*REBALANCE, "--no-wait"], says="rebalance --cancel")
     exchange("a node that is still there has not left", [PLAN, STATE, PLAN, SET, PLAN], ["cluster", "leave", "--id", "1"], 1, "cancelled")
     for name, options, other, stays in (("loses its files", (), 1, False), ("but not in a dry run", ("--dry-run",), 1, True),
@@ -95,7 +95,7 @@ def waits():
              [*REBALANCE, "--status", "--json"], says='"moving"')
     silent = outlook(0, node(2, 0, 0, u64(K.NODE_SILENT, 1200000)))
     exchange("status says what to do about a silent node", [STATE, STATE, silent], ["cluster", "status"],
-             says="silent for 20 min and has no replicas; start it, or if it is gone for good, run 'kbroker cluster leave --id 2'")
+             says="unreachable for 20 min and has no replicas; start it, or if it is permanently lost, run 'kbroker cluster leave --id 2'")
 
 
 def files(path):
@@ -127,7 +127,7 @@ def files(path):
                           ('{"topics": [{"topic": "orders"}]}', "without --file"), (document(entry, entry), "orders/4 twice"),
                           (document(entry, 7), 'entry 2: "topic"'), (document(entry | {"partition": "4"}), "without quotes"),
                           (document(entry | {"replicas": []}), "at least one"), (document(entry | {"replicas": [1, 1]}), "appears twice"),
-                          (document(entry | {"replicas": [1 << 32]}), "ids of brokers"),
+                          (document(entry | {"replicas": [1 << 32]}), "broker ids"),
                           (document(entry | {"replicas": list(range(17))}), "more brokers"),
                           (document(entry | {"log_dirs": ["/data"]}), "one directory"),
                           (document(*(entry | {"topic": "t" * 240, "partition": n} for n in range(17000))), "split the file")):

@@ -46,7 +46,7 @@ static const struct kb_opt produce_opts[] = {
 };
 
 static const struct kb_opt consume_opts[] = {
-	{ "count", 'c', "N", "number of records (default: all that the topic has)" },
+	{ "count", 'c', "N", "number of records (default: all records in the topic)" },
 	{ "partition", 'p', "N", "read only this partition" },
 	{ 0 }
 };

@@ -9,10 +9,11 @@
 #include "bench/rounds.h"
 
 const struct kb_opt kb_bench_disk_opts[] = {
-	{ "way", 0, "buffered|write-back|direct|sync", "write only in this way (default: each)" },
+	{ "way", 0, "buffered|write-back|direct|sync", "use only this write method (default: "
+						       "all)" },
 	{ "duration", 0, "TIME", "how long a run writes before its sync (default: 2s)" },
-	{ "max-bytes", 0, "BYTES", "the most that a run writes (default: 256M)" },
-	{ "rounds", 0, "N", "how often each run is made (default: 3)" },
+	{ "max-bytes", 0, "BYTES", "maximum bytes per run (default: 256M)" },
+	{ "rounds", 0, "N", "number of times to repeat each run (default: 3)" },
 	{ 0 }
 };
 
@@ -108,7 +109,8 @@ int kb_bench_disk(int argc, char **argv)
 		if (ret == KB_OK && run.records)
 			kb_rounds_add(&ways[way], &run);
 		else if (ret == KB_OK && only)
-			ret = kb_fail(EOPNOTSUPP, NULL, "%s takes no direct writes", argv[0]);
+			ret = kb_fail(EOPNOTSUPP, NULL,
+				      "%s does not support direct writes", argv[0]);
 	}
 	kb_progress_end(&progress);
 	return ret ?: kb.json ? print_json(ways) : print_table(ways);

@@ -30,13 +30,14 @@ const struct kb_opt kb_bench_compare_opts[] = {
 	{ "size", 's', "BYTES", "size of a value (default: 100)" },
 	{ "partitions", 0, "N", "number of partitions (default: 1)" },
 	{ "replication-factor", 0, "N", "number of replicas of each partition (default: 1)" },
-	{ "topic", 0, "TOPIC", "produce to this topic, which may exist, and keep it" },
+	{ "topic", 0, "TOPIC", "produce to this topic, which may already exist, and keep it" },
 	{ "lead-in", 0, "TIME", "warm-up time before measuring (default: a fifth of the run)" },
 	{ "duration", 0, "TIME", "length of a run (default: 2s)" },
-	{ "max-bytes", 0, "BYTES", "end a run when it has produced so much (default: 256M)" },
-	{ "rounds", 0, "N", "how often each run is made (default: 3)" },
-	{ "threads", 0, "N", "threads that serve the connections (default: one for four processors)" },
-	{ "marks", 0, NULL, "print 'begin' and 'end' on standard error around each measured time" },
+	{ "max-bytes", 0, "BYTES", "end a run after this many bytes (default: 256M)" },
+	{ "rounds", 0, "N", "number of times to repeat each run (default: 3)" },
+	{ "threads", 0, "N",
+	  "threads that serve the connections (default: one per four processors)" },
+	{ "marks", 0, NULL, "print 'begin' and 'end' on standard error around each measurement" },
 	KB_OPT_BENCH_CA,
 	{ 0 }
 };
@@ -246,7 +247,8 @@ static int read_topic(struct kb_load *load)
 	if (!name)
 		return KB_OK;
 	if (!strcmp(kb_opt_get("flush") ?: "", "both"))
-		return kb_usage("--topic has one policy: give --flush sync or --flush async");
+		return kb_usage("--topic allows only one flush policy: give --flush sync or "
+				"--flush async");
 	load->keep = true;
 	snprintf(load->topic, sizeof(load->topic), "%s", name);
 	return kb_check_topic(name);
@@ -266,7 +268,7 @@ static int read_options(struct comparison *c, struct shape *shape)
 	if (shape->consume && (load->keyed || kb_opt_has("topic")))
 		return kb_usage("--keyed, --tail and --topic are for producers, not for --consume");
 	if (load->keyed && kb_opt_has("threads"))
-		return kb_usage("--threads is not for keyed loads, which have one thread");
+		return kb_usage("--threads does not apply to keyed loads, which have one thread");
 	load->jitter = kb_opt_has("jitter");
 	if (load->jitter && !(load->keyed && kb_opt_has("rate")))
 		return kb_usage("--jitter needs --rate, and --keyed or --tail");
@@ -314,7 +316,7 @@ static int run_all(struct comparison *c, const struct shape *shapes, size_t coun
 			ret = run_load(c, &shapes[i % count], i < count);
 	kb_progress_end(&c->progress);
 	if (c->cut_short && kb_opt_has("duration") && !kb_opt_has("max-bytes"))
-		kb_remark("a run has ended before its --duration; --max-bytes allows longer ones");
+		kb_remark("a run ended before its --duration; --max-bytes allows longer runs");
 	/* Show the partial results after a failure or a signal, too. */
 	if (c->results[0].rounds.count)
 		ret = (kb.json ? print_json(c) : print_table(c)) ?: ret;
@@ -335,7 +337,7 @@ int kb_bench_compare(int argc, char **argv)
 		if (strcasecmp(argv[c.count], "devices"))
 			ret = kb_target_kafka(&c.targets[c.count]);
 		if (ret == KB_OK && c.common.keyed && !c.targets[c.count].ops->keyed)
-			ret = kb_usage("%s takes no keyed loads", argv[c.count]);
+			ret = kb_usage("%s does not support keyed loads", argv[c.count]);
 	}
 	if (ret == KB_OK)
 		ret = usual ? run_all(&c, usual_shapes, ARRAY_SIZE(usual_shapes)) : run_all(&c, &shape, 1);

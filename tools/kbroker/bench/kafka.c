@@ -89,7 +89,8 @@ static int kafka_remove(struct kb_target *target, const struct kb_load *load)
 	kbr_put_string(&w, load->topic);
 	kbr_put_s32(&w, KB_KAFKA_TIMEOUT_MS);
 	if (kb_kafka_ask(&cluster->controller, &w, &reply, &r))
-		return kb_fail(0, "delete it when the broker answers again", "%s: topic %s may be left", target->name,
+		return kb_fail(0, "delete it when the broker answers again",
+			       "%s: topic %s may not have been deleted", target->name,
 			       load->topic);
 	kbr_get_s32(&r);
 	r.bad |= kbr_get_count(&r) != 1;

@@ -170,7 +170,7 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 		return kb_fail(err, address->tls ?
 			       "this command needs a listener without SASL or client certificates" :
 			       "this command needs a listener without SASL; for TLS, write SSL://",
-			       "%s does not answer in Kafka's protocol", text);
+			       "%s does not speak the Kafka protocol", text);
 	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));
 }
 
@@ -247,6 +247,6 @@ const char *kb_kafka_error(int16_t code, char buf[32])
 
 	if (kbr_error_to_kafka(err) == code)
 		return kbr_error_name(err);
-	snprintf(buf, 32, "Kafka's error %d", code);
+	snprintf(buf, 32, "Kafka error %d", code);
 	return buf;
 }

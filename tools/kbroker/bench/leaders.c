@@ -168,7 +168,7 @@ int kb_leaders_wait(struct kb_target *target, const struct kb_load *load)
 				       target->name, load->topic, (int)(ms / 1000),
 				       leaders->ready == load->partitions ?
 				       kb_kafka_error(code, name) :
-				       "a partition lacks its leader or a replica in sync");
+				       "a partition has no leader, or a replica is not in sync");
 		usleep(AGAIN_US);
 	}
 	return KB_REFUSED;

@@ -31,11 +31,11 @@
 #define ROOM_WAIT_MS	30000
 
 const struct kb_opt kb_bench_report_opts[] = {
-	{ "dry-run", 0, NULL, "only say what the command would do" },
-	{ "yes", 'y', NULL, "do not ask, although the broker has topics" },
+	{ "dry-run", 0, NULL, "only show what the command would do" },
+	{ "yes", 'y', NULL, "do not ask for confirmation if the broker has topics" },
 	{ "duration", 0, "TIME", "length of a run (default: 3s)" },
-	{ "max-bytes", 0, "BYTES", "end a run when it has produced so much (default: up to 1G)" },
-	{ "rounds", 0, "N", "how often each run is made (default: 3)" },
+	{ "max-bytes", 0, "BYTES", "end a run after this many bytes (default: up to 1G)" },
+	{ "rounds", 0, "N", "number of times to repeat each run (default: 3)" },
 	{ "partitions", 0, "N", "maximum number of partitions in a topic (default: 1000)" },
 	{ "replication-factor", 0, "N", "number of replicas of each partition (default: 1)" },
 	{ "listener", 0, "ADDRESS", "the broker's listener (default: one without TLS and SASL)" },
@@ -142,7 +142,8 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 
 	(void)arg;
 	if (!strncmp(name, KB_BENCH_TOPIC_PREFIX, strlen(KB_BENCH_TOPIC_PREFIX)))
-		kb_warn("topic %s is from another benchmark; delete it if that has ended", name);
+		kb_warn("topic %s is from another benchmark; delete it if that benchmark has ended",
+			name);
 }
 
 static int find_broker(struct survey *s)
@@ -164,7 +165,8 @@ static int find_broker(struct survey *s)
 		return KB_REFUSED;
 	kb_running_get(kb_broker_name(), &s->broker);
 	if (s->common.replicas > 1 && !s->broker.member)
-		return kb_fail(EINVAL, NULL, "--replication-factor: this broker is in no cluster");
+		return kb_fail(EINVAL, NULL,
+			       "--replication-factor: this broker is not in a cluster");
 	if (access(s->broker.dir, W_OK))
 		return kb_fail(errno, "run this command as root, where the broker was started",
 			       "cannot write in the broker's directory %s: %s", s->broker.dir,
@@ -237,14 +239,15 @@ static void announce(const struct survey *s)
 		  runs, kb_human_span(s->common.duration_ms, span),
 		  listener ? ", the devices and the listener " : " and the devices",
 		  listener ?: "");
-	kb_remark("each takes up to %s in %s, for a file or a topic %s* that it removes",
+	kb_remark("each run uses up to %s in %s, for a file or a topic %s* that it removes",
 		  kb_human_bytes((uint64_t)room_needed(&s->common), size), s->broker.dir,
 		  KB_BENCH_TOPIC_PREFIX);
-	kb_remark("mirrors, backups and consumers that take all topics will copy these, too");
+	kb_remark("mirrors, backups and consumers that read all topics will copy these, too");
 	if (s->broker.member)
 		kb_remark("the topics also load the other nodes, whose free space is not checked");
 	if (!listener)
-		kb_remark("no listener is measured: none creates topics without TLS and SASL");
+		kb_remark("no listener is measured: none allows creating topics without TLS and "
+			  "SASL");
 }
 
 static void describe(struct survey *s)
@@ -383,9 +386,11 @@ static int carry_out(struct survey *s, const char *path)
 	struct stat st;
 	int ret;
 
-	if (s->broker.topics && !kb_opt_has("yes") && !kb_confirm("The broker has topics. Go on?"))
-		return kb_fail(0, "--yes measures it all the same",
-			       "the broker has topics, whose clients the loads would slow");
+	if (s->broker.topics && !kb_opt_has("yes") &&
+	    !kb_confirm("The broker has topics. Continue?"))
+		return kb_fail(0, "--yes measures it anyway",
+			       "the broker has topics, and the benchmark would slow down their "
+			       "clients");
 	strftime(name, sizeof(name), "kbroker-bench-%Y%m%d-%H%M%S", localtime(&now));
 	strcat(name, kb.json ? ".json" : ".txt");
 	if (path && !stat(path, &st) && S_ISDIR(st.st_mode))

@@ -259,7 +259,8 @@ static struct lane *send_all(struct worker *w)
 				lane = NULL;
 		} else if (w->begun != w->done && now - w->last > (int64_t)PATIENCE_S * KB_NS) {
 			lane = w->lanes;
-			kb_client_fail(&lane->client, "no reply has come for %d seconds", PATIENCE_S);
+			kb_client_fail(&lane->client, "no reply was received for %d seconds",
+				       PATIENCE_S);
 		} else {
 			lane = serve(w, due >= 0 && room ? due - now : LOOK_NS);
 		}

@@ -99,11 +99,11 @@ static int handshake_failed(const struct kb_stream_tls *tls, int err)
 
 	if (err != GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR)
 		return kb_fail(EPROTO, "leave out SSL:// for a listener without TLS",
-			       "the TLS handshake with %s has failed: %s", tls->host,
+			       "the TLS handshake with %s failed: %s", tls->host,
 			       gnutls.strerror(err == GNUTLS_E_AGAIN ? GNUTLS_E_TIMEDOUT : err));
 	if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
-		return kb_fail(EKEYREJECTED, "name the authority's file with --ca",
-			       "the certificate of %s is from an unknown authority", tls->host);
+		return kb_fail(EKEYREJECTED, "give the CA certificate file with --ca",
+			       "the certificate of %s was issued by an unknown CA", tls->host);
 	return kb_fail(EKEYREJECTED, NULL, "the certificate of %s %s", tls->host,
 		       status & GNUTLS_CERT_UNEXPECTED_OWNER ? "is for another host" :
 		       status & GNUTLS_CERT_EXPIRED ? "has expired" : "is not valid");

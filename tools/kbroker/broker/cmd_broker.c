@@ -330,7 +330,7 @@ const struct kb_cmd kb_cmds_broker[] = {
 	{ "describe", NULL, "show the broker in detail", describe_opts, cmd_describe },
 	{ "status", NULL, "run health checks on the disk and listeners", kb_broker_status_opts,
 	  kb_broker_status },
-	{ "ready", NULL, "check or wait until the broker serves and its replicas are in sync",
+	{ "ready", NULL, "check or wait until the broker is serving and its replicas are in sync",
 	  kb_broker_ready_opts, kb_broker_ready },
 	{ "alter", NULL, "change the broker's owner, group, mode and configs", alter_opts, cmd_alter },
 	{ 0 }

@@ -89,13 +89,16 @@ static int check_broker(const struct kb_restart *broker)
 	kb_read_key(broker->dir, "meta.properties", "directory.id", id, sizeof(id));
 	if (strcmp(id, broker->dir_id))
 		return kb_fail(ENOMEDIUM, "mount its disk there, or move the directory back",
-			       "cannot restart broker %s: %s does not have its meta.properties",
+			       "cannot restart broker %s: %s does not contain the broker's "
+			       "meta.properties",
 			       broker->name, broker->dir);
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
 		has_file |= kb_config_is_file(text);
 		if (kb_config_is_file(text) && kb_server_file_has_other_dir(text, broker->dir))
-			return kb_fail(EXDEV, "for that, stop the broker and start it",
-				       "cannot restart broker %s: %s names another directory than %s",
+			return kb_fail(EXDEV,
+				       "to change the directory, stop the broker and start it",
+				       "cannot restart broker %s: %s names a directory other than "
+				       "%s",
 				       broker->name, text, broker->dir);
 	}
 	return kb_restart_check(broker, !has_file);
@@ -134,9 +137,10 @@ static int restart_with_settings(struct job *job)
 	if (ret == KB_OK)
 		return kb_restart_mount(&job->broker);
 	if (!job->stopped && kb_has_broker())
-		kb_remark("the broker was not stopped, and runs as before");
+		kb_remark("the broker was not stopped, and is running as before");
 	else if (job->stopped && kb_pause_is_noted() && !kb_restart_start(&job->broker))
-		kb_remark("broker %s runs again, with the listeners that it had", job->broker.name);
+		kb_remark("broker %s is running again, with its previous listeners",
+			  job->broker.name);
 	return ret;
 }
 
@@ -160,7 +164,7 @@ static int restart(struct job *job)
 		kb_server_file_warn_if_newer(name);
 	else if (!kb_has_broker() && kb_pause_is_noted())
 		kb_remark("the broker is stopped: remove the cause and repeat the command, %s",
-			  "or end the wait of its devices with 'kbroker broker stop'");
+			  "or release the waiting programs with 'kbroker broker stop'");
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	return ret;
 }

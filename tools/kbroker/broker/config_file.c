@@ -54,11 +54,11 @@ static const char *const own[] = {
 #define NO_TOKENS	"there are no delegation tokens"
 #define BY_KERNEL	"the kernel manages threads, queues and buffers"
 #define NO_JMX		"there is no JMX; 'kbroker monitor' reports changes"
-#define BY_QUOTAS	"'kbroker quota' limits clients, over ten seconds"
+#define BY_QUOTAS	"'kbroker quota' limits clients, using a window of ten seconds"
 #define OLD_ADDRESS	"Kafka has removed it; set listeners"
 #define INTERNAL	"internal topics get 3 replicas, or one on each broker if there are fewer"
 #define ONE_FORMAT	"record batches always have format version 2"
-#define OF_TOPICS	"it is a config of topics, see 'kbroker topic alter'"
+#define OF_TOPICS	"it is a topic config, see 'kbroker topic alter'"
 #define NO_PLUG_INS	"tiered storage has no plug-ins; set remote.log.storage.location instead"
 #define BY_TIER		"tiered storage has no such setting, see kbroker-tier(8)"
 
@@ -74,8 +74,8 @@ static const struct {
 	{ "metadata.*", KB_BY_DAEMON },
 	{ "broker.heartbeat.interval.ms", KB_BY_DAEMON },
 	{ "broker.session.timeout.ms", KB_BY_DAEMON },
-	{ "cluster.id", "a broker has the id of its directory, or of its cluster" },
-	{ "broker.rack", "'kbroker cluster init' and 'kbroker cluster join' take --rack" },
+	{ "cluster.id", "a broker gets its id from its directory or its cluster" },
+	{ "broker.rack", "'kbroker cluster init' and 'kbroker cluster join' accept --rack" },
 	{ "controlled.shutdown.enable", "controlled.shutdown.timeout.ms=0 turns it off" },
 	{ "inter.broker.protocol.version", ONE_FORMAT },
 	{ "log.message.format.version", ONE_FORMAT },
@@ -89,16 +89,16 @@ static const struct {
 	{ "ssl.key.password", "kbroker needs a key without a password" },
 	{ "ssl.keystore.password", "PEM files have no password" },
 	{ "ssl.truststore.password", "PEM files have no password" },
-	{ "ssl.endpoint.identification.algorithm", "clients have this setting" },
-	{ "ssl.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
+	{ "ssl.endpoint.identification.algorithm", "this is a client setting" },
+	{ "ssl.*", "GnuTLS performs the handshakes, see kbroker-tlsd(8)" },
 	{ "sasl.mechanism.inter.broker.protocol", KB_BY_DAEMON },
 	{ "sasl.oauthbearer.*", BY_TOKEND },
 	{ "sasl.server.callback.*", BY_USERS "; " BY_TOKEND },
 	{ "sasl.*", BY_USERS },
 	{ "security.inter.broker.protocol", "'kbroker cluster tls' sets whether brokers use TLS with each other" },
-	{ "security.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
+	{ "security.*", "GnuTLS performs the handshakes, see kbroker-tlsd(8)" },
 	{ "principal.builder.class",
-	  "a principal is a user, or what ssl.principal.mapping.rules make of a certificate" },
+	  "a principal is a user, or a certificate subject mapped by ssl.principal.mapping.rules" },
 	{ "password.encoder.*", "kbroker stores no passwords" },
 	{ "delegation.token.*", NO_TOKENS },
 	{ "transaction.state.log.replication.factor", INTERNAL },
@@ -119,7 +119,7 @@ static const struct {
 	{ "log.local.*", BY_TIER },
 	{ "compression.*", "batches keep the compression of their producer" },
 	{ "log.preallocate", "the broker preallocates segment files where it helps" },
-	{ "errors.deadletterqueue.*", "each group has its own, see 'kbroker group alter'" },
+	{ "errors.deadletterqueue.*", "it is set per group, see 'kbroker group alter'" },
 	{ "group.consumer.min.*", "it limits a config that groups do not have here" },
 	{ "group.consumer.max.*", "it limits a config that groups do not have here" },
 	{ "group.share.*", "kbroker needs no such setting for share groups" },
@@ -164,7 +164,7 @@ void kb_file_ignore(struct kb_server_file *file, const struct kb_property *prop,
 	kb_file_where(file, prop->line);
 	/* It may be a line of a private key that was pasted into the file. */
 	if (!strchr(prop->name, '.') && prop->name[strspn(prop->name, "abcdefghijklmnopqrstuvwxyz_")])
-		kb_remark("this line has no effect: it is no setting");
+		kb_remark("this line has no effect: it is not a setting");
 	else
 		kb_remark("%s has no effect: %s", prop->name, why);
 	kb_file_where(file, 0);
@@ -271,7 +271,7 @@ int kb_file_check_text(const char *value)
 {
 	if (!kb_file_has_placeholder(value))
 		return KB_OK;
-	return kb_fail(EINVAL, "kbroker replaces no variables: write the value itself",
+	return kb_fail(EINVAL, "kbroker does not expand variables: write the value itself",
 		       "'%s' has a placeholder", value);
 }
 
@@ -369,7 +369,7 @@ static int take_config(struct kb_server_file *file, const struct kb_property *pr
 	char *why;
 
 	if (finer) {
-		why = kb_asprintf("%s is set, too", finer->name);
+		why = kb_asprintf("%s is also set", finer->name);
 		kb_file_ignore(file, prop, why);
 		free(why);
 		return KB_OK;
@@ -419,7 +419,7 @@ static int take_dir(struct kb_server_file *file, const struct kb_property *prop)
 	char *dir, *more;
 
 	if (!strcmp(prop->name, "log.dir") && kb_properties_find(&file->props, "log.dirs")) {
-		kb_file_ignore(file, prop, "log.dirs is set, too");
+		kb_file_ignore(file, prop, "log.dirs is also set");
 		return KB_OK;
 	}
 	dir = kb_file_item(prop->value, &next);
@@ -444,11 +444,11 @@ static int take_id(struct kb_server_file *file, const struct kb_property *prop)
 	int64_t id;
 
 	if (!strcmp(prop->name, "broker.id") && kb_properties_find(&file->props, "node.id")) {
-		kb_file_ignore(file, prop, "node.id is set, too");
+		kb_file_ignore(file, prop, "node.id is also set");
 		return KB_OK;
 	}
 	if (!strcmp(prop->value, "-1")) {
-		kb_file_ignore(file, prop, "the broker keeps the id that its directory has");
+		kb_file_ignore(file, prop, "the broker keeps the id stored in its directory");
 		return KB_OK;
 	}
 	if (kb_arg_s64(prop->name, prop->value, 0, INT32_MAX, &id))
@@ -745,8 +745,10 @@ void kb_server_file_compare(const struct kb_server_file *file, const char *name,
 	else
 		prop = kb_properties_find(&file->props, name);
 	if (prop && (!value || strcasecmp(prop->value, kb_config_plain(name, value, number))))
-		kb_warn("%s sets %s=%s, which returns with the next start: change it there, too", file->path,
+		kb_warn("%s sets %s=%s, which applies again at the next startup: change it there, "
+			"too", file->path,
 			prop->name, prop->value);
 	else if (!prop && value)
-		kb_remark("%s does not have this change; the broker's directory keeps %s=%s", file->path, name, value);
+		kb_remark("%s does not contain this change; the broker's directory keeps %s=%s",
+			  file->path, name, value);
 }

@@ -211,7 +211,7 @@ static const char *lacks_address(const struct kb_server_file *file, const struct
 		return "its advertised address has a placeholder";
 	if (!is_valid || (!is_any_host(host) && kbd_look_up(host, ip)) ||
 	    kb_try_listen(ip, port))
-		return "this machine cannot listen at its address";
+		return "this machine cannot listen on its address";
 	if (has_own_settings(file, of) && shares_port(file, &(struct listener){ of->name, port }))
 		return "it has settings of its own, but shares its port";
 	if (!kb_is_loopback(ip) && lacks_authentication(file, of))
@@ -437,7 +437,8 @@ static int take_own(struct kb_server_file *file, const struct listener *of, cons
 
 	if (has_own_settings(file, of) && shares_port(file, of)) {
 		kb_file_where(file, file->listeners_line);
-		return kb_fail(EINVAL, NULL, "listener %s has settings of its own, so each listener needs another port",
+		return kb_fail(EINVAL, NULL, "listener %s has settings of its own, so each "
+					     "listener needs its own port",
 			       of->name);
 	}
 	if (has_sasl(as) && own(file, of, "sasl.enabled.mechanisms"))
@@ -545,7 +546,7 @@ static const char *unopened_plain(const struct kb_server_file *file, const char 
 	const struct kb_property *require = setting(file, &all, "listeners.require.authentication");
 
 	if (is_daemons(file, name))
-		return "kbrokerd has that port; give the listener another one";
+		return "kbrokerd uses that port; give the listener another one";
 	if ((conf.sasl || conf.tls || has_clusters(file, NULL, true)) &&
 	    (!require || strcasecmp(require->value, "false")))
 		return "it would bypass this node's SASL or TLS; listeners.require.authentication=false allows that";
@@ -563,10 +564,11 @@ static const char *unopened(const struct kb_server_file *file, const struct list
 	if (!has_clusters(file, of->name, false) && (strcasecmp(of->name, as) || has_clusters(file, NULL, false)))
 		return unopened_plain(file, of->name);
 	if (kb_node_listens_with_tls(file->daemon))
-		return "with TLS it listens where its cluster expects it";
+		return "the node listens with TLS on its cluster address";
 	if (strcasecmp(of->name, as))
 		return NULL;
-	return "without TLS it listens where its cluster expects it; a further listener needs a name";
+	return "the node listens without TLS on its cluster address; an additional listener needs "
+	       "a name";
 }
 
 /* Make @prefix "NAME=", or "" if the listener is named after its protocol @as; false: the name is not valid. */
@@ -594,7 +596,8 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 
 	file->sasl |= has_sasl(as);
 	if (file->first_name[0]) {
-		kb_remark("listener %s is the same as %.*s: both are the cluster's; give it another port",
+		kb_remark("listener %s is the same as %.*s: both use the cluster address; give it "
+			  "another port",
 			  of->name, (int)strlen(file->first_name) - 1, file->first_name);
 		return;
 	}
@@ -603,7 +606,8 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 	if (file->first_name[0] && !local && !kb_node_listens_with_tls(file->daemon))
 		snprintf(file->first_public, sizeof(file->first_public), "%s", public ?: "");
 	else if (given)
-		kb_remark("advertised address %s has no effect: the cluster keeps that of this listener", given);
+		kb_remark("advertised address %s has no effect: the cluster stores this listener's "
+			  "address", given);
 	free(public);
 }
 

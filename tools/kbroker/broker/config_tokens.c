@@ -67,7 +67,7 @@ const char *kb_file_token_flaw(const struct kb_server_file *file, const char *na
 		return "the loaded module is too old; 'kbroker upgrade' replaces it";
 	while ((other = next_for(file, name, other)))
 		if (strcmp(first->value, other->value))
-			return "another line has another value, but all listeners share one";
+			return "another line has a different value, but all listeners share one";
 	if (first && is_bad_number(name, first->value))
 		return "it is not a whole number in the range of kbroker-configs(7)";
 	return first && kb_file_has_placeholder(first->value) ? "it has a placeholder" : NULL;
@@ -111,7 +111,7 @@ static const char *find_needs(struct kb_server_file *file)
 		return "a newer module, which 'kbroker upgrade' loads";
 	for (size_t i = 0; i < file->props.count; i++) {
 		if (is_own_validator(&file->props.list[i]))
-			return "a file without a validator class of its own, which cannot run here";
+			return "a file without a custom validator class, which cannot run here";
 		name = kb_file_token_config(file->props.list[i].name);
 		if (name && !kb_config_given(name) && kb_file_token_flaw(file, name))
 			return name;
@@ -156,7 +156,8 @@ int kb_file_judge_tokens(struct kb_server_file *file)
 		if (prop->origin &&
 		    kb_file_mechanisms(prop->value) == KBROKER_SASL_MECHANISM_OAUTHBEARER)
 			return kb_fail(EINVAL, NULL, "OAUTHBEARER needs %s", needs);
-		kb_warn("OAUTHBEARER is skipped: it needs %s", needs);
+		kb_warn_hint("add that setting; then run 'kbroker broker restart --config FILE'",
+			     "OAUTHBEARER is skipped: it needs %s", needs);
 	}
 	return KB_OK;
 }

@@ -118,15 +118,16 @@ int kb_former_mount_check(const char *dir)
 	}
 	if (!kb_daemon_has(dir, "meta.properties"))
 		return kb_fail(ENOMEDIUM,
-			       "mount its disk; --ignore-mount begins without its records and ACLs",
+			       "mount its disk; --ignore-mount starts without its records and ACLs",
 			       "cannot start the broker: %s has no logs, and %s is not mounted",
 			       dir, last.mount);
 	if (older || (last.generation && !same))
 		return kb_fail(ENOMEDIUM, "mount it; 'broker start --ignore-mount' uses this copy",
 			       "cannot start the broker: %s is an old copy, and %s is not mounted",
 			       dir, last.mount);
-	kb_warn("%s is no longer mounted: the broker uses the logs that %s has without it",
-		last.mount, dir);
+	kb_warn_hint("unless you have moved the logs, stop the broker and mount the disk",
+		     "%s is no longer mounted: the broker uses the logs that %s contains without "
+		     "that disk", last.mount, dir);
 	return KB_OK;
 }
 
@@ -137,7 +138,7 @@ int kb_former_mount_check_logs(const char *dir)
 	read_note(dir, &last);
 	if (!last.mount[0] || kb_daemon_has(dir, "meta.properties"))
 		return KB_OK;
-	return kb_fail(ENOENT, "put them back; 'kbroker broker start' would begin without them",
+	return kb_fail(ENOENT, "restore them; 'kbroker broker start' would start without them",
 		       "cannot start the broker: %s no longer has its logs", dir);
 }
 
@@ -169,7 +170,8 @@ static void write_note(const char *dir, const char *path, const struct note *not
 	err = kt_replace_end(file, path, true, KT_SYNC_ALL);
 	/* A container's root may be read-only, so this is no warning. */
 	if (err)
-		kb_note("cannot write %s: %s; a start without the disk of %s may not be refused",
+		kb_note("cannot write %s: %s; the broker may start even if the disk of %s is "
+			"missing",
 			path, strerror(err), dir);
 }
 

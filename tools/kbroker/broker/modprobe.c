@@ -91,7 +91,7 @@ static char *missing_hint(const char *release)
 
 	free(headers);
 	if (strverscmp(release, "6.1") < 0)
-		return kb_strdup("boot a 64-bit kernel from Linux 6.1 on");
+		return kb_strdup("boot a 64-bit kernel of Linux 6.1 or later");
 	if (have_headers)
 		return kb_strdup("build it with 'dpkg-reconfigure kbroker-dkms' or, without packages, 'make install'");
 	if (!access("/etc/debian_version", F_OK))

@@ -83,7 +83,7 @@ int kb_pause_lock(void)
 	if (fd < 0)
 		return kb_fail_errno(errno, "cannot open %s", LOCK_FILE);
 	if (fcntl(fd, F_SETLK, &lock))
-		return kb_fail(EBUSY, "wait until it has ended",
+		return kb_fail(EBUSY, "wait until it has finished",
 			       "another 'kbroker broker restart' is running");
 	return KB_OK;
 }

@@ -14,7 +14,7 @@
 
 #define KB_OPTS_READY \
 	{ "wait", 0, NULL, "wait for readiness, also if the broker has not started yet" }, \
-	{ "timeout", 0, "TIME", "like --wait, but give up after this time" }
+	{ "timeout", 0, "TIME", "like --wait, but fail after this time" }
 
 /**
  * typedef kb_ready_source - get a new report

@@ -60,11 +60,13 @@ static int give_up(const char *name, const struct kb_running *running, const str
 	int err = kb_interrupted() ? EINTR : ETIMEDOUT;
 
 	if (!running->found)
-		return kb_fail(ENODEV, NULL, "broker %s was stopped after its restart", name);
+		return kb_fail(ENODEV, NULL, "broker %s was stopped after it had restarted", name);
 	if (running->state != KBROKER_CLUSTER_STATE_ACTIVE)
-		return kb_fail(err, HINT, "broker %s runs, but is not back in its cluster yet",
+		return kb_fail(err, HINT,
+			       "broker %s is running, but has not rejoined its cluster yet",
 			       name);
-	return kb_fail(err, HINT, "broker %s runs, but %u of its %u replicas are not in sync yet",
+	return kb_fail(err, HINT,
+		       "broker %s is running, but %u of its %u replicas are not in sync yet",
 		       name, found->behind, found->all);
 }
 

@@ -90,7 +90,7 @@ static int abandon_start(void)
 	kb_nl_close(&nl);
 	while (kb_has_broker())
 		usleep(STEP_US);
-	return kb_fail(EINTR, NULL, "the start was interrupted, and the broker is stopped again");
+	return kb_fail(EINTR, NULL, "startup was interrupted, and the broker was stopped");
 }
 
 /* "systemctl status" shows this text between two attempts, but no line of the journal. */
@@ -126,9 +126,10 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 		return ret;
 	send_cause();
 	if (needs_operator(&attempt))
-		kb_remark("systemd does not try again: start the broker when its logs are right");
+		kb_remark("systemd will not retry: start the broker after you have fixed its log "
+			  "directory");
 	else if (kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
-		kb_remark("a broker runs outside this unit: 'kbroker broker stop' stops it");
+		kb_remark("a broker is running outside this unit: 'kbroker broker stop' stops it");
 	else
 		return ret;
 	return EXIT_NO_RETRY;
@@ -165,7 +166,7 @@ int kb_service_start(int (*start)(struct kb_attempt *attempt))
 		return start(&attempt);
 	if (kb_command_is_plain() && kb_has_broker())
 		return kb_fail(EEXIST, "'kbroker broker list' shows it",
-			       "cannot start the broker: this network namespace has one already");
+			       "cannot start the broker: this network namespace already has one");
 	if (kb_command_is_plain())
 		return kb_unit_restart(KB_BROKER_UNIT);
 	ret = start(&attempt);
@@ -175,7 +176,7 @@ int kb_service_start(int (*start)(struct kb_attempt *attempt))
 	if (paused && !kb_opt_has("no-wait") && has_units_dir())
 		return kb_unit_start(KB_BROKER_UNIT);
 	unlink(PAUSED);
-	kb_remark("the broker runs outside %s, which only a start without options uses",
+	kb_remark("the broker runs outside %s, which is used only if no options are given",
 		  KB_BROKER_UNIT);
 	return KB_OK;
 }
@@ -199,7 +200,7 @@ int kb_service_stop(int (*stop)(int64_t return_ms), int64_t return_ms)
 	if (!kb_command_is_plain()) {
 		ret = stop(return_ms);
 		if (unit == KB_UNIT_STARTING)
-			kb_remark("%s keeps trying; a stop without options ends that",
+			kb_remark("%s keeps trying; run this command without options to stop it",
 				  KB_BROKER_UNIT);
 		else if (ret == KB_OK && !return_ms)
 			kb_remark("%s stays active; 'kbroker broker start' starts its broker again",

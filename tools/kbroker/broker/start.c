@@ -130,7 +130,7 @@ static int check_node_id(const char *name, const char *daemon, const char *dir, 
 	kb_read_key(dir, "meta.properties", "node.id", theirs, sizeof(theirs));
 	if (!ours[0] || !theirs[0] || atoi(ours) == atoi(theirs))
 		return KB_OK;
-	return kb_fail(EXDEV, "mount this node's own disk, and give that one back to its node",
+	return kb_fail(EXDEV, "mount this node's own disk, and return that disk to its node",
 		       "cannot start broker %s: this is node %s (see %s), but %s has the logs of node %s", name, ours,
 		       daemon, dir, theirs);
 }
@@ -139,7 +139,8 @@ static int check_meta(const char *name, const char *dir, const char *cluster, co
 {
 	if (!ours[0] || !strcmp(ours, cluster))
 		return KB_OK;
-	return kb_fail(EBADMSG, "mount the right disk; if this is it, run 'kbroker repair'",
+	return kb_fail(EBADMSG,
+		       "mount the right disk; if this is the right one, run 'kbroker repair'",
 		       "cannot start broker %s: %s/meta.properties lacks this node's cluster.id %s",
 		       name, dir, ours);
 }
@@ -157,7 +158,8 @@ static int check_daemon_conf(const char *name, const char *daemon,
 	free(path);
 	if (by_hand || conf->has_join || conf->has_bootstrap)
 		return KB_OK;
-	return kb_fail(EBADMSG, "it may be cut short, and lack broker.sasl, too; see kbrokerd(8)",
+	return kb_fail(EBADMSG,
+		       "it may be truncated, and may also lack broker.sasl; see kbrokerd(8)",
 		       "cannot start broker %s: %s/daemon.conf has neither join nor bootstrap",
 		       name, daemon);
 }
@@ -188,7 +190,7 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 		"cannot start broker %s: this node belongs to a cluster (see %s), but %s does not contain its broker's data",
 		name, daemon, dir);
 	if (kb_daemon_has(dir, "__cluster_metadata-0"))
-		kb_remark("if only its meta.properties is damaged, 'kbroker repair' restores that");
+		kb_remark("if only its meta.properties is corrupt, 'kbroker repair' restores that");
 	free(hint);
 	return KB_REFUSED;
 }
@@ -422,7 +424,7 @@ static void warn_of_failed(struct kb_nl *nl)
 		return;
 	kb_warn("%u %s failed; 'kbroker partition list' shows which, and the kernel log says why",
 		count, count == 1 ? "partition has" : "partitions have");
-	kb_remark("if a log is damaged, stop the broker and run 'kbroker repair DIR'");
+	kb_remark("if a log is corrupt, stop the broker and run 'kbroker repair DIR'");
 }
 
 /* A start that ends a pause opens only its own @listeners. */

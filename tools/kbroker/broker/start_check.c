@@ -148,13 +148,14 @@ void kb_dir_state_report(const char *dir, const struct kb_dir_state *before)
 	kb_dir_state_read(dir, &now);
 	if (now.initialized && !before->initialized) {
 		kb_read_key(dir, "meta.properties", "node.id", id, sizeof(id));
-		kb_fail(0, "the next start can use it; empty it to begin again",
-			"the start has initialized %s for node %s", dir, id);
+		kb_fail(0, "the broker can use it at the next startup; empty it to start over",
+			"this command initialized %s for node %s", dir, id);
 	}
 	if (now.metadata_bytes > before->metadata_bytes &&
 	    (kb_opt_has("owner") || kb_opt_has("group") || kb_opt_has("mode") || kb_opt_has("config")))
-		kb_fail(0, "they apply to later starts that do not give other values",
-			"the start has stored its owner, group, mode and configs in %s", dir);
+		kb_fail(0, "they apply at later startups unless you give other values",
+			"this command stored the broker's owner, group, mode and configs in %s",
+			dir);
 }
 
 void kb_start_warn_of_strays(const char *path)
@@ -165,8 +166,11 @@ void kb_start_warn_of_strays(const char *path)
 	while (dir && (ent = readdir(dir)))
 		if (!fnmatch("*-[0-9]*-stray", ent->d_name, 0) &&
 		    !strstr(ent->d_name, ".deleted-") && strncmp(ent->d_name, "__cluster_", 10))
-			kb_warn("%s has records of no known topic; see 'kbroker topic list --deleted'",
-				ent->d_name);
+			kb_warn_hint("on a standalone broker, 'kbroker repair' restores the topic; "
+				     "otherwise copy the records with 'kbroker topic undelete "
+				     "--partition'",
+				     "%s has records of an unknown topic; see 'kbroker topic list "
+				     "--deleted'", ent->d_name);
 	if (dir)
 		closedir(dir);
 }

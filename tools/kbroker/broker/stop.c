@@ -18,7 +18,8 @@ const struct kb_opt kb_broker_stop_opts[] = {
 	{ "all", 'a', NULL, "stop the brokers of all network namespaces" },
 	KB_OPT_NOW,
 	{ "crash", 0, NULL, "simulate a crash: stop without syncing" },
-	{ "return-within", 0, "TIME", "keep local clients waiting this long for the next start" },
+	{ "return-within", 0, "TIME",
+	  "keep local clients waiting this long for the broker to start again" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };
@@ -68,7 +69,7 @@ static int request_stop(struct kb_nl *nl, const struct kb_stop *how, bool begun)
 	if (how->crash)
 		nla_put_flag(msg, KBROKER_A_BROKER_CRASH);
 	if (how->return_ms && !kb_pause_put(nl, msg, how->return_ms))
-		kb_remark("the loaded module is too old for a pause: readers get the end of the file");
+		kb_remark("the loaded module is too old for a pause: readers get an end of file");
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
 	if (!err)
 		return finish_stop(nl, op, how, dir);
@@ -79,7 +80,7 @@ static int request_stop(struct kb_nl *nl, const struct kb_stop *how, bool begun)
 	if (how->return_ms && !begun)
 		kb_pause_forget();
 	if (err == -EALREADY && !how->now)
-		hint = "--now stops it at once";
+		hint = "--now stops it immediately";
 	else if (err == -ENOENT || err == -ENODEV)
 		hint = "'kbroker broker list --all' lists the brokers of all network namespaces";
 	return kb_nl_refused(nl, err, hint, "cannot stop the broker");

@@ -288,7 +288,7 @@ const char *kb_errno_hint(int err)
 	case ETIMEDOUT:
 		return "the kernel log may say why; in a cluster, " SEE_CLUSTER;
 	case ENOTRECOVERABLE:
-		return "use another node; 'kbroker cluster status' says what to do with this one";
+		return "use another node; 'kbroker cluster status' explains how to fix this one";
 	case ENOSPC:
 		return "free space on the broker's disk";
 	default:

@@ -28,7 +28,7 @@ static const struct refusal {
 	  "to add a node to a cluster of --cluster, start another kbroker-serve with --join; "
 	  "for more --nodes, use a new --data" },
 	{ KB_SERVED_NODES,
-	  "a disk of --nodes needs all its nodes at their addresses to start again",
+	  "a disk created with --nodes can restart only with all its nodes and addresses",
 	  "'kbroker-serve node stop N' takes a node down; for other --nodes, use a new --data; "
 	  "with --temporary, this command is allowed" },
 	{ KB_SERVED_IDLE,
@@ -40,7 +40,7 @@ static const struct refusal {
 static const struct refusal own_epoch = {
 	KB_SERVED_MEMBER | KB_SERVED_NODES,
 	"in kbroker-serve, only the controller sets a broker's epoch; it would reject any other",
-	"a broker gets a new epoch at each start",
+	"a broker gets a new epoch each time it starts",
 };
 
 /* Returns the enum kb_served that apply. The guest has a file with one word for each node. */

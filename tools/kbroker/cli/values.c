@@ -196,11 +196,14 @@ int kb_parse_time(const char *what, const char *text, int64_t *ms)
 	if (!kb_when_read(text, kb_now_ms(), &when))
 		return kb_usage("%s: %s", what, when.why);
 	if (when.doubtful)
-		kb_warn("%s: %s counts ms since 1970, so it means %s", what, text,
-			kb_human_time(when.ms, time));
+		kb_warn_hint("for another time, write a date, or a relative time like -1h",
+			     "%s: %s is read as ms since 1970, so it means %s", what, text,
+			     kb_human_time(when.ms, time));
 	if (when.skipped || when.repeated)
-		kb_warn("%s: the local clock %s '%s'; using %s", what,
-			when.skipped ? "skips" : "repeats", text, kb_human_time(when.ms, time));
+		kb_warn_hint("add an offset such as +01:00 to make the time unambiguous",
+			     "%s: the local clock %s '%s'; using %s", what,
+			     when.skipped ? "skips" : "repeats", text,
+			     kb_human_time(when.ms, time));
 	*ms = when.ms;
 	return KB_OK;
 }

@@ -661,11 +661,13 @@ static bool refuse_number(const char *text, int64_t n, bool seconds, struct kb_w
 	other = guess_unit(n, &ms);
 	if (other)
 		snprintf(when->why, sizeof(when->why),
-			 "%.40s %s since 1970 is not a plausible time; if it counts %s, write %lld", text, unit, other,
+			 "%.40s %s since 1970 is not a plausible time; if it is in %s, write %lld",
+			 text, unit, other,
 			 (long long)ms);
 	else
 		snprintf(when->why, sizeof(when->why),
-			 "%.40s %s since 1970 is not a plausible time; if it is right, write it as a date", text, unit);
+			 "%.40s %s since 1970 is not a plausible time; if it is correct, write it "
+			 "as a date", text, unit);
 	return false;
 }
 
@@ -701,7 +703,8 @@ static bool read_number(const char *text, struct kb_when *when)
 	if (seconds ? n > MS_2100 / 1000 || !plausible(n * 1000) : !plausible(n) && guess_unit(n, &ms))
 		return refuse_number(text, n, seconds, when);
 	if (!seconds && !plausible(n) && looks_like_date(text, n))
-		return refuse(when, "%.40s is neither a whole date nor plausible ms since 1970; %s",
+		return refuse(when,
+			      "%.40s is neither a complete date nor plausible ms since 1970; %s",
 			      text, "write a time like 09:00 or 2026-01-31");
 	/* Any other number that is no likely time in any unit is taken as it is. */
 	when->ms = seconds ? n * 1000 + part : n;

@@ -58,7 +58,8 @@ static void warn_resource(uint8_t kind, uint8_t pattern, const char *name)
 	char *text;
 
 	if (prefixed && !strcmp(name, "."))
-		why = "it is no regular expression, and stands for the names that begin with a dot";
+		why = "it is not a regular expression, and matches only names that begin with a "
+		      "dot";
 	if (!why || (!prefixed && !strcmp(name, "*")) || kind >= ARRAY_SIZE(kb_acl_resources))
 		return;
 	text = kb_asprintf("%s:%s%s", kb_acl_resources[kind], name, prefixed ? "*" : "");
@@ -222,7 +223,8 @@ static int check_new(const char *text, const struct resource *of)
 	const char *problem = topic_problem(of->kind, of->pattern, of->name);
 
 	if (problem)
-		return kb_usage("RESOURCE: '%s' matches no topic: %s; give each topic by itself, or a prefix and '*'",
+		return kb_usage("RESOURCE: '%s' matches no topic: %s; give each topic separately, "
+				"or a prefix and '*'",
 				text, problem);
 	warn_resource(of->kind, of->pattern, of->name);
 	return KB_OK;
@@ -369,7 +371,7 @@ static void undo_steps(struct kb_nl *nl, struct steps *steps)
 				     step->operation, &step->resource);
 	}
 	if (ret != KB_OK)
-		kb_fail(0, "'kbroker acl list' lists the ACLs", "some of the ACLs stay %s",
+		kb_fail(0, "'kbroker acl list' lists the ACLs", "some of the ACLs remain %s",
 			added ? "added" : "deleted");
 }
 

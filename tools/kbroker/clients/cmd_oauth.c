@@ -118,10 +118,12 @@ static int check_broker(const struct findings *found)
 	offered = kb_oauth_health(&nl, &health);
 	kb_nl_close(&nl);
 	if (!offered || health.trouble == KT_TOKENS_UNUSABLE)
-		return kb_fail(EINVAL, NULL, "the token is good, but cannot log in: %s",
+		return kb_fail(EINVAL, NULL, "the token is valid, but cannot log in: %s",
 			       offered ? health.why : "no listener has OAUTHBEARER");
 	if (health.trouble && !found->warning)
-		kb_warn("kbroker-tokend has a problem: %s", health.why);
+		kb_warn_hint("if this persists, check the daemon's proxy and its permission to "
+			     "read the files",
+			     "kbroker-tokend has a problem: %s", health.why);
 	return KB_OK;
 }
 
@@ -138,7 +140,8 @@ static int oauth_check(int argc, char **argv)
 	if (ret == KB_OK) {
 		print_findings(&found);
 		if (found.warning)
-			kb_warn("this check had no fresh keys: %s", found.warning);
+			kb_warn_hint("fix the cause before the broker's saved keys become too old",
+				     "this check could not fetch current keys: %s", found.warning);
 		if (strcmp(found.verdict, "accepted"))
 			ret = KB_REFUSED;
 		else if (!kb_opt_has("config"))

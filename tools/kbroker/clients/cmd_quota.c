@@ -141,7 +141,8 @@ static int get_cgroup(char path[KBROKER_QUOTA_NAME_MAX + 1])
 	len -= dir;
 	if (snprintf(path, KBROKER_QUOTA_NAME_MAX + 1, "%s%.*s", *text == '/' ? "" : "/", (int)len, text) >
 	    KBROKER_QUOTA_NAME_MAX)
-		return kb_usage("--cgroup: a path has at most %d bytes", KBROKER_QUOTA_NAME_MAX);
+		return kb_usage("--cgroup: a path can have at most %d bytes",
+				KBROKER_QUOTA_NAME_MAX);
 	return KB_OK;
 }
 
@@ -174,11 +175,13 @@ static int put_entity(struct nl_msg *msg)
 		const char *name = kb_opt_get(parts[i].name);
 
 		if (name && kb_opt_has(parts[i].all))
-			return kb_usage("--%s and --%s exclude each other", parts[i].name, parts[i].all);
+			return kb_usage("--%s and --%s cannot be used together",
+					parts[i].name, parts[i].all);
 		if (!name && !kb_opt_has(parts[i].all))
 			continue;
 		if (name && (!*name || strlen(name) > KBROKER_QUOTA_NAME_MAX))
-			return kb_usage("--%s: a name has 1 to %d bytes", parts[i].name, KBROKER_QUOTA_NAME_MAX);
+			return kb_usage("--%s: a name must have 1 to %d bytes",
+					parts[i].name, KBROKER_QUOTA_NAME_MAX);
 		if (some && parts[i].attr == KBROKER_A_QUOTA_IP)
 			return kb_usage("a quota is for an IP address, or for a user and a client id, not for both");
 		kb_put_text(msg, parts[i].attr, name ? name : "");
@@ -186,7 +189,8 @@ static int put_entity(struct nl_msg *msg)
 	}
 	if (kb_opt_has("cgroup"))
 		return put_cgroup(msg, some);
-	return some ? KB_OK : kb_usage("for whom is the quota? Give --user, --client-id, --ip or --cgroup");
+	return some ? KB_OK : kb_usage("the quota has no subject: give --user, --client-id, --ip "
+				       "or --cgroup");
 }
 
 /* a number such as 50 or 12.5, in thousandths */
@@ -228,7 +232,7 @@ static int put_limits(struct nl_msg *msg)
 		some = true;
 	}
 	if (ret == KB_OK && !some)
-		ret = kb_usage("which limit? 'kbroker quota set --help' lists them");
+		ret = kb_usage("no limit was given; 'kbroker quota set --help' lists them");
 	return ret;
 }
 
@@ -281,7 +285,8 @@ static void warn_names(void)
 		if (!name || parts[i].attr == KBROKER_A_QUOTA_IP)
 			continue;
 		if (parts[i].all && (!strcmp(name, "*") || !strcmp(name, "<default>"))) {
-			why = kb_asprintf("it is taken as one name; --%s is for all", parts[i].all);
+			why = kb_asprintf("it is treated as a literal name; use --%s for all",
+					  parts[i].all);
 			kb_warn_unmatched(parts[i].name, name, why);
 			free(why);
 		} else if (parts[i].attr == KBROKER_A_QUOTA_USER) {

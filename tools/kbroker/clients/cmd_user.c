@@ -49,7 +49,8 @@ static int check_name(const char *name)
 {
 	if (kbr_scram_is_name(name, strlen(name)))
 		return KB_OK;
-	return kb_usage("USER: a name has 1 to %d bytes, and no control characters", KBROKER_USER_NAME_MAX);
+	return kb_usage("USER: a name must have 1 to %d bytes, and no control characters",
+			KBROKER_USER_NAME_MAX);
 }
 
 /* ---- list ---- */
@@ -337,7 +338,7 @@ static int change_mapping(const char *text, const char *user)
 	int ret = kb_arg_principal(text, &principal);
 
 	if (ret == KB_OK && strlen(principal) > KBROKER_PRINCIPAL_MAX)
-		ret = kb_usage("PRINCIPAL: a name has at most %d bytes", KBROKER_SUBJECT_MAX);
+		ret = kb_usage("PRINCIPAL: a name can have at most %d bytes", KBROKER_SUBJECT_MAX);
 	if (ret == KB_OK && kb_nl_open(&nl))
 		ret = KB_REFUSED;
 	if (ret != KB_OK) {

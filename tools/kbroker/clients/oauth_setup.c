@@ -120,7 +120,9 @@ void kb_oauth_warn(struct kb_nl *nl)
 	const char *needs;
 
 	if (is_offered(nl, &needs) && needs)
-		kb_warn("clients cannot log in with tokens: OAUTHBEARER needs %s", needs);
+		kb_warn_hint("set that with 'kbroker broker alter --config NAME=VALUE'; no restart "
+			     "is needed",
+			     "clients cannot log in with tokens: OAUTHBEARER needs %s", needs);
 }
 
 void kb_oauth_warn_new(struct kb_nl *nl)
@@ -132,8 +134,12 @@ void kb_oauth_warn_new(struct kb_nl *nl)
 	       kb_mono_ms() < end_ms)
 		poll(NULL, 0, FETCH_MS / 100);
 	if (health.trouble == KT_TOKENS_UNUSABLE)
-		kb_warn("clients cannot log in with tokens: %s", health.why);
+		kb_warn_hint("fix the cause; kbroker-tokend keeps retrying",
+			     "clients cannot log in with tokens: %s", health.why);
 	if (health.daemon.pid && begins(of_broker(nl, AUTHORIZER), "") &&
 	    begins(of_broker(nl, "allow.everyone.if.no.acl.found"), "true"))
-		kb_warn("allow.everyone.if.no.acl.found now applies to everybody with a token");
+		kb_warn_hint("set it to false, unless they may all use every resource that has no "
+			     "ACL",
+			     "allow.everyone.if.no.acl.found now applies to everybody with a "
+			     "token");
 }

@@ -54,7 +54,7 @@ static int take_password(char text[TEXT_SIZE + 1], size_t len, char password[KB_
 	if (memchr(text, '\0', len))
 		return kb_fail(EINVAL, "save the file as UTF-8", "the password has a NUL byte, as text in UTF-16 does");
 	if (memchr(text, '\n', len) || memchr(text, '\r', len))
-		return kb_fail(EINVAL, "the file must have nothing but the password",
+		return kb_fail(EINVAL, "the file must contain only the password",
 			       "the password has more than one line");
 	memcpy(password, text, len);
 	password[len] = '\0';
@@ -109,9 +109,12 @@ static int warn_of_slips(const char *password)
 	size_t len = strlen(password);
 
 	if (!kb_utf8_valid(password, len))
-		kb_warn("the password is not UTF-8, which Kafka clients send: save its file as UTF-8");
+		kb_warn("the password is not UTF-8, which Kafka clients send: save its file as "
+			"UTF-8, and add the user again");
 	if (strchr(" \t", password[0]) || strchr(" \t", password[len - 1]))
-		kb_warn("the password begins or ends with a space, which clients must send, too");
+		kb_warn_hint("if that is a mistake, correct the password and add the user again",
+			     "the password begins or ends with a space, which clients must also "
+			     "send");
 	return KB_OK;
 }
 
@@ -130,7 +133,7 @@ int kb_password_read(const char *path, char password[KB_PASSWORD_MAX + 1])
 	kb_signals_catch();
 	ret = ask(tty, "New password", password);
 	if (ret == KB_OK)
-		ret = ask(tty, "Once more", again);
+		ret = ask(tty, "Repeat the password", again);
 	if (ret == KB_OK && strcmp(password, again))
 		ret = kb_fail(EINVAL, NULL, "the passwords differ");
 	explicit_bzero(again, sizeof(again));
@@ -189,7 +192,7 @@ int kb_password_hash(const char *password, enum kbroker_sasl_mechanism mechanism
 	uint8_t random[KBR_SCRAM_RANDOM_LEN];
 
 	if (getrandom(random, sizeof(random), 0) != sizeof(random))
-		return kb_fail(errno, NULL, "cannot make a salt: %s", strerror(errno));
+		return kb_fail(errno, NULL, "cannot generate a salt: %s", strerror(errno));
 	credential->salt_len = kbr_scram_salt(random, credential->salt);
 	kb_password_derive(password, mechanism, iterations, credential);
 	return KB_OK;

@@ -105,7 +105,7 @@ static int await_end(int pid)
 	signal_daemon(pid, SIGKILL);
 	if (ends(pid))
 		return KB_OK;
-	return kb_fail(ETIMEDOUT, NULL, "the old kbroker-tokend, process %d, does not end", pid);
+	return kb_fail(ETIMEDOUT, NULL, "the old kbroker-tokend, process %d, does not exit", pid);
 }
 
 int kb_tokend_start(void)

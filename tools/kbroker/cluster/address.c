@@ -87,7 +87,8 @@ int kb_host_parse(const char *what, const char *text, char host[KB_HOST_PORT_SIZ
 		ret = kb_usage("%s: '%s' is neither an IP address nor a host name (up to %d of a-z, 0-9, '-', '.')",
 			       what, text, KBD_NAME_MAX);
 	if (ret == KB_OK && kbd_is_wildcard(host))
-		ret = kb_usage("%s: '%s' stands for all addresses; give one that other nodes can reach", what, text);
+		ret = kb_usage("%s: '%s' is a wildcard address; give one that other nodes can "
+			       "reach", what, text);
 	free(copy);
 	return ret;
 }
@@ -123,10 +124,12 @@ int kb_setup_take_host(struct kb_setup *setup, const char *host)
 		return KB_OK;
 	}
 	if (!kbd_is_loopback(setup->address) && kb_try_listen(setup->address, 0) == -EADDRNOTAVAIL)
-		kb_warn("%s has the address %s, which this machine does not have: other nodes will connect to that one",
-			host, setup->address);
+		kb_warn_hint("unless this is NAT, correct DNS or /etc/hosts, or use the right host "
+			     "name",
+			     "%s has the address %s, which this machine does not have: other nodes "
+			     "will connect to that address", host, setup->address);
 	strcpy(setup->address, strchr(setup->address, ':') ? "::" : "0.0.0.0");
-	kb_remark("a node with a name listens on all addresses of its machine");
+	kb_remark("a node with a host name listens on all addresses of its machine");
 	return KB_OK;
 }
 
@@ -214,7 +217,7 @@ int kb_setup_find_address(struct kb_setup *setup)
 	if (text && kb_host_parse("--address", text, host, &port))
 		return KB_USAGE;
 	if (port)
-		return kb_usage("--address takes no port: give --port or --daemon-port");
+		return kb_usage("--address does not accept a port: give --port or --daemon-port");
 	if (text)
 		return kb_setup_take_host(setup, host);
 	inet_pton(AF_INET, "192.0.2.1", &away.sin_addr);

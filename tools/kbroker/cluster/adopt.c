@@ -59,8 +59,10 @@ static void take_reader(const struct kb_nl_msg *msg, void *arg)
 	readers->pids = kb_realloc(readers->pids, (readers->count + 1) * sizeof(pid));
 	readers->pids[readers->count++] = pid;
 	snprintf(comm, sizeof(comm), "%s", kb_attr_text(msg->attrs[KBROKER_A_HANDLE_COMM]));
-	kb_warn("%s (pid %" PRIu32 ") reads topic %s, and gets an end of file when the broker restarts",
-		kb_disarm(comm), pid, kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
+	kb_warn_hint("start the program again afterwards",
+		     "%s (pid %" PRIu32 ") reads topic %s, and gets an end of file when the broker "
+		     "restarts", kb_disarm(comm), pid,
+		     kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
 }
 
 /* An older module ends its readers at a restart. */
@@ -73,7 +75,8 @@ static int check_readers(struct kb_nl *nl)
 	if (kb_opt_has("yes"))
 		return KB_OK;
 	if (err)
-		return kb_nl_refused(nl, err, "--yes goes on without the list", "cannot list the open devices");
+		return kb_nl_refused(nl, err, "--yes continues without the list",
+				     "cannot list the open devices");
 	if (!readers.count || kb_confirm("Restart the broker?"))
 		return KB_OK;
 	return kb_fail(EBUSY, "stop these programs, or add --yes and start them again afterwards",
@@ -104,10 +107,12 @@ static void warn_of_clients(struct kb_nl *nl, const struct kb_setup *setup, cons
 		elsewhere = strcmp(kb_attr_text(ip), setup->address);
 	}
 	if (elsewhere)
-		kb_warn("give Kafka clients the address %s: at later starts the broker may not listen on its other ones, such as localhost; see kbroker-cluster(8)",
+		kb_warn("give Kafka clients the address %s: after a restart the broker may not "
+			"listen on its other addresses, such as localhost; see kbroker-cluster(8)",
 			kb_host_port(at, sizeof(at), kb_setup_host(setup), setup->port));
 	if (!setup->sasl && required && !strcmp(required, "true"))
-		kb_warn("new nodes get %s=true, so they refuse Kafka clients that do not authenticate; 'kbroker broker alter --all-brokers --config %s=false' lets them in",
+		kb_warn("new nodes get %s=true, so they refuse unauthenticated Kafka clients; "
+			"'kbroker broker alter --all-brokers --config %s=false' allows them",
 			name, name);
 	free(required);
 }
@@ -123,14 +128,15 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 	kb_running_get(kb_broker_name(), &running);
 	if (running.level < KBD_ADOPT_LEVEL)
 		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-			       "the module that is loaded cannot take its topics and users into a cluster");
+			       "the loaded module is too old to move topics and users into a "
+			       "cluster");
 	if (kb_restart_prepare(&adoption->broker) || kb_restart_check(&adoption->broker, true))
 		return KB_REFUSED;
 	kb_read_key(dir, "meta.properties", "directory.id", adoption->id, sizeof(adoption->id));
 	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, given);
 	if (kb_opt_has("token") && strcmp(given, adoption->id))
 		return kb_fail(EINVAL, "leave it out; or see --cluster-id of 'kbroker serve token'",
-			       "--token: this broker's clients know the cluster id %s",
+			       "--token: this broker's clients already use the cluster id %s",
 			       adoption->id);
 	if (kb_uuid_parse(adoption->id, setup->token.cluster))
 		return kb_fail(ENOENT, "run this where the broker's directory is mounted",
@@ -329,7 +335,7 @@ int kb_adopt(struct kb_setup *setup, bool missing)
 			undo(&nl, setup->dir, &adoption);
 	}
 	if (kb_adopt_is_unfinished(setup->dir))
-		kb_remark("nothing is lost: run the same command again to go on");
+		kb_remark("nothing is lost: run the same command again to continue");
 	kb_adoption_free(&adoption);
 	kb_nl_close(&nl);
 	return ret;
@@ -368,7 +374,7 @@ int kb_adopt_resume(struct kb_setup *setup, bool *complete)
 	ret = kb_adopt_journal_read(setup->dir, &adoption) ?: is_member(&adoption, complete) ?: kb_modprobe() ?:
 	      kb_nl_open(&nl);
 	if (ret == KB_OK) {
-		kb_remark("going on with a 'cluster init' that was interrupted");
+		kb_remark("resuming an interrupted 'cluster init'");
 		if (*complete)
 			ret = resume_member(&nl, setup, &adoption);
 		else if (kb_daemon_conf_read(setup->dir).cluster_id[0])

@@ -140,7 +140,8 @@ static int store_commit(const char *dir, enum store store)
 			continue;
 		name = parse_entry(store, line, &value);
 		ret = name ? add_entry(&request, name, value) :
-			     kb_fail(EBADMSG, "restore the file", "%s/.%s is damaged", dir, stores[store]);
+			     kb_fail(EBADMSG, "restore the file",
+				     "%s/.%s is corrupt", dir, stores[store]);
 		free(name);
 	}
 	ret = ret ?: commit(&request);
@@ -173,7 +174,8 @@ static int check_no_marker(const char *dir, const char *name)
 	while (ret == KB_OK && files && (file = readdir(files)))
 		if (kbr_journal_marker_parse(file->d_name))
 			ret = kb_fail(EUCLEAN,
-				      "run 'kbroker log check' on that directory, do what it says, and try again",
+				      "run 'kbroker log check' on that directory, follow its "
+				      "advice, and try again",
 				      KB_ADOPT_FAILS ": the journal has not restored the newest records of %s", path);
 	if (files)
 		closedir(files);

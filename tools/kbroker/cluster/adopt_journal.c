@@ -17,7 +17,8 @@ static int lock(const char *daemon, struct kb_adoption *adoption)
 	if (!adoption->lock)
 		ret = kb_fail_errno(errno, "cannot read %s", path);
 	else if (flock(fileno(adoption->lock), LOCK_EX | LOCK_NB))
-		ret = kb_fail(EBUSY, "wait until it has ended", "another 'kbroker cluster init' is running");
+		ret = kb_fail(EBUSY, "wait until it has finished",
+			      "another 'kbroker cluster init' is running");
 	free(path);
 	return ret;
 }
@@ -47,7 +48,7 @@ int kb_adopt_journal_read(const char *daemon, struct kb_adoption *adoption)
 	kb_read_key(daemon, KB_ADOPT_JOURNAL, "flush", adoption->policy[1], sizeof(adoption->policy[1]));
 	if (kb_restart_parse(&adoption->broker, adoption->lock) && adoption->id[0])
 		return KB_OK;
-	return kb_fail(EBADMSG, "see A BROKER WITH TOPICS in kbroker-cluster(8)", "%s/" KB_ADOPT_JOURNAL " is damaged",
+	return kb_fail(EBADMSG, "see A BROKER WITH TOPICS in kbroker-cluster(8)", "%s/" KB_ADOPT_JOURNAL " is corrupt",
 		       daemon);
 }
 

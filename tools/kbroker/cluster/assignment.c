@@ -63,7 +63,7 @@ static const char *read_replicas(const json_t *list, struct kb_ids *ids)
 		return "\"replicas\" has more brokers than a partition can have";
 	for (i = 0; i < ids->count; i++) {
 		if (!is_number(json_array_get(list, i), INT32_MAX))
-			return "\"replicas\" must have the ids of brokers, without quotes";
+			return "\"replicas\" must contain broker ids, without quotes";
 		ids->id[i] = (int32_t)json_integer_value(json_array_get(list, i));
 		for (before = 0; before < i; before++)
 			if (ids->id[before] == ids->id[i])
@@ -81,7 +81,7 @@ static const char *read_entry(const json_t *object, struct kb_assigned *entry)
 	if (!topic || !topic[0] || topic[strspn(topic, TOPIC_LETTERS)] || strlen(topic) > KBROKER_TOPIC_NAME_MAX)
 		return "\"topic\" must be the name of a topic";
 	if (!is_number(partition, INT32_MAX))
-		return "\"partition\" must be a number from 0 on, without quotes";
+		return "\"partition\" must be a non-negative number, without quotes";
 	for (i = 0; i < json_array_size(dirs); i++)
 		if (strcmp(json_string_value(json_array_get(dirs, i)) ?: "", "any"))
 			return "a broker has one directory, so \"log_dirs\" must be \"any\" or left out";

@@ -28,7 +28,7 @@ int kb_running_check_tls(const struct kb_running *running, const struct kb_node_
 	if (!running->found || running->knows_tls || tls->mode == KBROKER_CLUSTER_TLS_OFF)
 		return KB_OK;
 	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-		       "the module that is loaded has no TLS between brokers");
+		       "the loaded module does not support TLS between brokers");
 }
 
 static int check_topics(const struct kb_setup *setup, const struct kb_running *running)
@@ -67,7 +67,8 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	    (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
 		return kb_fail(EEXIST,
-			       "a broker's directory belongs to one cluster for good: give an empty one with --dir, or see --rescue of 'kbroker cluster init'",
+			       "a broker's directory belongs to one cluster permanently: give an "
+			       "empty one with --dir, or see --rescue of 'kbroker cluster init'",
 			       "broker %s already belongs to cluster %s", kb_broker_name(), cluster);
 	}
 	return KB_OK;

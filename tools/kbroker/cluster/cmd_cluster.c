@@ -21,7 +21,8 @@ static const struct kb_opt set_opts[] = {
 	{ "broker-epoch", 0, "N", "epoch of the broker's registration, which never decreases" },
 	{ "fenced", 0, "yes|no", "whether the controller has fenced the broker" },
 	{ "controller", 0, "ID", "node.id of the controller, -1 if unknown" },
-	{ "metadata-offset", 0, "N", "offset up to which the broker knows the cluster's metadata" },
+	{ "metadata-offset", 0, "N",
+	  "offset up to which the broker has applied the cluster's metadata" },
 	{ "rack", 0, "NAME", "the broker's rack" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
@@ -230,7 +231,7 @@ static int cmd_recover(int argc, char **argv)
 	ret = kb_daemon_ask(&buf, &answer, "cannot recover the cluster");
 	if (ret != KB_OK)
 		return ret;
-	kb_note("the recovery has begun: now run 'kbroker cluster start' on all nodes");
+	kb_note("the recovery has started: now run 'kbroker cluster start' on all nodes");
 	kb_answer_free(&answer);
 	return KB_OK;
 }
@@ -280,7 +281,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  "rebuild topic metadata from the brokers after restoring an old metadata log",
 	  recover_opts, cmd_recover },
 	{ "rescue", NULL,
-	  "form a new quorum from the surviving nodes after the majority is lost for good",
+	  "form a new quorum from the surviving nodes after the majority is permanently lost",
 	  kb_cluster_rescue_opts, kb_cluster_rescue, .refused = KB_SERVED_NODES | KB_SERVED_IDLE },
 	{ "show", NULL, "show the broker's own view of its cluster membership", NULL, cmd_show },
 	{ "set", NULL,

@@ -16,8 +16,10 @@
 
 static const struct kb_opt set_opts[] = {
 	{ "leader", 0, "ID", "the leader's node.id, -1 for none (required)" },
-	{ "leader-epoch", 0, "N", "the leader epoch, which rises with each new leader (required)" },
-	{ "partition-epoch", 0, "N", "the partition epoch, which rises with each change (required)" },
+	{ "leader-epoch", 0, "N",
+	  "the leader epoch, which increases with each new leader (required)" },
+	{ "partition-epoch", 0, "N",
+	  "the partition epoch, which increases with each change (required)" },
 	{ "replicas", 0, "ID,...", "the brokers with a replica, the preferred leader first (required)" },
 	{ "isr", 0, "ID,...", "the in-sync replicas (default: all)" },
 	{ "elr", 0, "ID,...", "eligible leader replicas: not in sync, but with all committed records" },

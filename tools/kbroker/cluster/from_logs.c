@@ -37,10 +37,11 @@ static bool has_kept_log(const char *dir)
 
 static int confirm(const char *survivors)
 {
-	printf("The cluster will be made of the logs of these brokers: %s\n", survivors);
-	puts("Other brokers are given up for good, with the records that only they have.");
+	printf("The cluster will be rebuilt from the logs of these brokers: %s\n", survivors);
+	puts("Other brokers are removed permanently; records that only they have are lost.");
 	puts("Topics, groups and transactions are kept. Users, ACLs, quotas and the configs of all brokers");
-	puts("are lost: until you set authorizer.class.name again, every client that gets in may do everything.");
+	puts("are lost: until you set authorizer.class.name again, every client that connects has "
+	     "full access.");
 	puts("No daemon of the old cluster may run, or two clusters will accept records from your clients.");
 	if (kb_opt_has("yes") || kb_confirm("\nRescue the cluster?"))
 		return KB_OK;
@@ -106,5 +107,5 @@ void kb_setup_print_rescued(void)
 {
 	puts("\nNo partition has a leader until all of these brokers have joined with the command below.");
 	puts("On each of them, first stop the old daemon if there is one, and move its directory away.");
-	puts("If one of them is lost after all, run 'kbroker cluster leave --id N'.");
+	puts("If one of them turns out to be lost, run 'kbroker cluster leave --id N'.");
 }

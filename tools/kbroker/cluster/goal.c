@@ -28,7 +28,8 @@ int kb_goal_opt_rate(struct kb_goal *goal)
 	if (!good)
 		return kb_usage("--rate: '%s' is not a number of bytes per second like 500k or 20M", text);
 	if (goal->rate && goal->rate < RATE_MIN)
-		return kb_usage("--rate: %d bytes per second are too few: give at least 1k, or a unit as in %dM",
+		return kb_usage("--rate: %d bytes per second is too low: give at least 1k, or a "
+				"unit as in %dM",
 				(int)goal->rate, (int)goal->rate);
 	return KB_OK;
 }
@@ -69,7 +70,7 @@ int kb_goal_opt_alone(const char *name)
 	for (opt = kb.cmd->opts; kb_opt_has(name) && opt->name; opt++)
 		if (kb_opt_has(opt->name) && strcmp(opt->name, name) && strcmp(opt->name, "id") &&
 		    strcmp(opt->name, "daemon-dir"))
-			return kb_usage("--%s does not go with --%s", name, opt->name);
+			return kb_usage("--%s cannot be used with --%s", name, opt->name);
 	return KB_OK;
 }
 
@@ -154,7 +155,9 @@ static int check_even(const struct kb_goal *goal)
 	int ret = ask(KBD_PLAN, goal, &plan);
 
 	if (ret == KB_OK && plan.obstacle[0])
-		ret = kb_fail(ENOSPC, NULL, "the rebalance has stopped short of its goal: %s", plan.obstacle);
+		ret = kb_fail(ENOSPC, NULL,
+			      "the rebalance ended before the brokers were balanced: %s",
+			      plan.obstacle);
 	kb_outlook_free(&plan);
 	return ret;
 }
@@ -175,7 +178,8 @@ static int carry_out(const struct kb_goal *goal, const struct kb_outlook *plan)
 	kb_remark("started; %s", hint);
 	free(hint);
 	if (plan->obstacle[0])
-		kb_warn("moves are waiting: %s", plan->obstacle);
+		kb_warn_hint("the moves continue once this is resolved; --cancel cancels them",
+			     "moves are waiting: %s", plan->obstacle);
 	return KB_OK;
 }
 

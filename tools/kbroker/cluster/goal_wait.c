@@ -115,7 +115,8 @@ static void show(struct waiter *waiter, const struct kb_outlook *outlook)
 
 	if (outlook->obstacle[0] && strcmp(outlook->obstacle, waiter->obstacle ?: "")) {
 		clear_bar(waiter);
-		kb_warn("moves are waiting: %s", outlook->obstacle);
+		kb_warn_hint("the moves continue once this is resolved; --cancel cancels them",
+			     "moves are waiting: %s", outlook->obstacle);
 		free(waiter->obstacle);
 		waiter->obstacle = kb_strdup(outlook->obstacle);
 	}
@@ -152,7 +153,8 @@ static int take_answer(struct waiter *waiter, const struct kb_outlook *outlook)
 			       node[KBD_NODE_SILENT].data ? "healing was switched off" : "it is active again");
 	if (goal->kind == KBD_TO_LEAVE ? kb_outlook_node(outlook, goal->node, node) :
 					 outlook->cancelled > waiter->index)
-		return kb_fail(ECANCELED, "finished moves stay; repeat the command to make the others",
+		return kb_fail(ECANCELED, "finished moves are kept; repeat the command to complete "
+					  "the others",
 			       "cancelled by another command");
 	return KB_OK;
 }
@@ -182,7 +184,8 @@ static int take_error(struct waiter *waiter, int err)
 		return WAITING;
 	return give_up(waiter, ETIMEDOUT, err < 0 ?
 		       "this node's daemon does not answer: 'kbroker cluster start' starts it" :
-		       "there is no controller: the moves go on once most daemons are running; " KB_HINT_RESCUE);
+		       "there is no controller: the moves continue once most daemons are "
+		       "running; " KB_HINT_RESCUE);
 }
 
 int kb_goal_wait(const struct kb_goal *goal, uint64_t index)
@@ -198,7 +201,8 @@ int kb_goal_wait(const struct kb_goal *goal, uint64_t index)
 		int err = kb_poll(NULL, 0, POLL_MS) ? -EINTR : kb_outlook_try(&outlook);
 
 		if (kb_interrupted())
-			ret = give_up(&waiter, EINTR, "interrupted, but the cluster goes on moving replicas");
+			ret = give_up(&waiter, EINTR,
+				      "interrupted, but the cluster continues to move replicas");
 		else
 			ret = err ? take_error(&waiter, err) : take_answer(&waiter, &outlook);
 		kb_outlook_free(&outlook);

@@ -7,7 +7,7 @@
 #include "cluster/handover.h"
 #include "cluster/outlook.h"
 
-#define FAILS	"cannot hand over the controller's role"
+#define FAILS	"cannot transfer the controller role"
 
 const struct kb_opt kb_cluster_handover_opts[] = {
 	{ "to", 0, "N", "the new controller (default: any other voter)" },

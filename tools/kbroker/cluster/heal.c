@@ -78,7 +78,8 @@ static int replace(void)
 			ret = kb_fail(ENOENT, "'kbroker cluster status' lists the brokers", "broker %d does not exist",
 				      ids.id[i]);
 		else if (!node[KBD_NODE_SILENT].data)
-			ret = kb_fail(EBUSY, "'kbroker cluster leave' empties a node that runs", "broker %d is active",
+			ret = kb_fail(EBUSY, "'kbroker cluster leave' drains a running node",
+				      "broker %d is active",
 				      ids.id[i]);
 	}
 	kb_outlook_free(&outlook);
@@ -103,7 +104,8 @@ int kb_cluster_heal(int argc, char **argv)
 	if (ret != KB_OK)
 		return ret;
 	if (kb_opt_has("now"))
-		return argc || goal.after_ms ? kb_usage("--now does not go with 'on', 'off' or --after") : replace();
+		return argc || goal.after_ms ? kb_usage("--now cannot be used with 'on', 'off' or "
+							"--after") : replace();
 	if (kb_opt_has("no-wait"))
 		return kb_usage("--no-wait needs --now");
 	if (!argc && !goal.after_ms)

@@ -172,7 +172,7 @@ static int retire(const struct member *member)
 	ret = kb_daemon_file_write(dir, KBD_LEFT, "this node has left the cluster\n");
 	if (ret == KB_OK)
 		kb_remark("this node has left the cluster, and can be stopped; %s",
-			  "at its next start, it joins as an empty node");
+			  "when it next starts, it joins as an empty node");
 	free(dir);
 	return ret;
 }
@@ -192,7 +192,7 @@ static int drain(const struct kb_goal *goal, const struct member *member)
 		return retire(member);
 	if (!access(KB_SERVED_HOST, F_OK)) {
 		kb_remark("node %u has left the cluster; %s", goal->node,
-			  "at its next start, it joins as an empty node");
+			  "when it next starts, it joins as an empty node");
 		return KB_OK;
 	}
 	kb_remark("node %u has left the cluster; %s", goal->node, member->fenced ?
@@ -228,8 +228,9 @@ static int check_majority(const struct kb_goal *goal, const struct member *membe
 			       "first start or remove the nodes that are down; 'kbroker cluster status' shows them",
 			       "without node %u the other voters would have no majority", goal->node);
 	if (needed)
-		kb_warn("without node %u the other voters have no majority, so its daemon stays until they are up",
-			goal->node);
+		kb_warn_hint("start or remove the nodes that are down",
+			     "without node %u the other voters have no majority, so its daemon "
+			     "stays until they are up", goal->node);
 	return KB_OK;
 }
 
@@ -250,7 +251,8 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 	if (busy && goal->own && member.daemons == 1)
 		return kb_fail(EBUSY,
 			       "to end the cluster, run 'kbroker broker stop' and 'kbroker cluster stop', and empty both directories",
-			       "node %u is the last one, so no other can take over from it", goal->node);
+			       "node %u is the last node, so no other node can take over",
+			       goal->node);
 	ret = check_majority(goal, &member, busy || (outlook && kb_goal_listed(goal, outlook)));
 	if (ret != KB_OK)
 		return ret;
@@ -276,7 +278,8 @@ static int stay(struct kb_goal *goal)
 	goal->failure = "cannot cancel";
 	ret = kb_goal_set(goal, NULL);
 	if (ret == KB_OK)
-		kb_remark("node %u stays; 'kbroker cluster rebalance' gives it its share again", goal->node);
+		kb_remark("node %u stays; 'kbroker cluster rebalance' moves replicas back to it",
+			  goal->node);
 	return ret;
 }
 

@@ -41,7 +41,7 @@ void kb_setup_find_login(struct kb_setup *setup, const char *lines)
 		free(out);
 	}
 	if (others && !answered)
-		setup->login = "no broker of the cluster says whether it requires a login";
+		setup->login = "no broker of the cluster reported whether it requires a login";
 }
 
 /**
@@ -54,6 +54,7 @@ int kb_setup_check_login(const struct kb_setup *setup)
 {
 	if (!setup->login || setup->sasl || kb_opt_has("no-sasl"))
 		return KB_OK;
-	return kb_fail(EINVAL, "add --sasl; or --no-sasl, if this node is to serve everybody who reaches it",
+	return kb_fail(EINVAL, "add --sasl; or --no-sasl, if this node should serve everybody who "
+			       "can reach it",
 		       "this node would serve Kafka clients without a password, and %s", setup->login);
 }

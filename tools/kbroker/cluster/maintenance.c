@@ -13,7 +13,7 @@
 const struct kb_opt kb_cluster_maintenance_opts[] = {
 	{ "id", 0, "N", "the node (default: this one)" },
 	{ "dry-run", 0, NULL, "only warn about partitions that depend on the node" },
-	{ "no-wait", 0, NULL, "do not wait until the leaderships have moved" },
+	{ "no-wait", 0, NULL, "do not wait until its partitions have new leaders" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -96,7 +96,7 @@ static int measure(uint32_t id, struct impact *impact)
 	int ret;
 
 	*impact = (struct impact){ .id = (int32_t)id };
-	ret = kb_outlook_get(&impact->outlook, "cannot see what the node leads");
+	ret = kb_outlook_get(&impact->outlook, "cannot list the partitions that the node leads");
 	if (ret == KB_OK && !kb_outlook_node(&impact->outlook, id, node))
 		ret = kb_fail(ENOENT, "'kbroker cluster status' lists the brokers", "broker %u does not exist", id);
 	if (ret == KB_OK) {
@@ -115,7 +115,7 @@ static int await_handover(uint32_t id, struct impact *impact)
 	int ret = KB_OK;
 
 	kb_signals_catch();
-	kb_progress_start(&bar, "handing over");
+	kb_progress_start(&bar, "moving leaders");
 	while (ret == KB_OK && impact->leads > impact->keeps && kb_mono_ms() - moved_ms < PATIENCE_MS &&
 	       !kb_poll(NULL, 0, POLL_MS)) {
 		unsigned int before = impact->leads;
@@ -179,7 +179,8 @@ static void warn(const struct impact *impact)
 		kb_warn("%u partition%s will refuse writes with acks=all while node %d is down, for example %s",
 			stuck->count, KB_PLURAL(stuck->count), impact->id, stuck->first);
 	if (lost->count || stuck->count)
-		kb_remark("first bring other nodes back in sync, or use 'kbroker topic alter --replication-factor'");
+		kb_remark("first let the other nodes catch up, or use 'kbroker topic alter "
+			  "--replication-factor'");
 }
 
 static void print_json(const struct impact *impact, const struct kb_health *health, bool no_majority)
@@ -220,14 +221,17 @@ static int begin(const struct kb_goal *goal)
 	if (kb.json)
 		print_json(&impact, &health, no_majority);
 	else if (dry_run)
-		printf("node %u would hand over %u of %u leaderships\n", goal->node, impact.leads - impact.keeps,
+		printf("node %u would stop leading %u of %u partitions\n",
+		       goal->node, impact.leads - impact.keeps,
 		       impact.leads);
 	else if (!kb.quiet)
 		printf("node %u is in maintenance and leads %u partition%s\n", goal->node, impact.leads,
 		       KB_PLURAL(impact.leads));
 	if (no_majority)
-		kb_warn("the cluster will have no controller while node %d is down: too few of the other voters are up",
-			impact.id);
+		kb_warn_hint("before you stop the node, start the other voters or end their "
+			     "maintenance",
+			     "the cluster will have no controller while node %d is down: too few "
+			     "of the other voters are up", impact.id);
 	warn(&impact);
 	kb_health_free(&health);
 	return KB_OK;
@@ -236,7 +240,8 @@ static int begin(const struct kb_goal *goal)
 /** kb_cluster_maintenance() - "cluster maintenance" */
 int kb_cluster_maintenance(int argc, char **argv)
 {
-	struct kb_goal goal = { .kind = KBD_TO_MAINTAIN, .failure = "cannot begin the maintenance" };
+	struct kb_goal goal = { .kind = KBD_TO_MAINTAIN,
+				.failure = "cannot start the maintenance" };
 	int ret = kb_goal_arg_switch(&goal, argv[0]) ?: kb_goal_opt_node(&goal);
 
 	(void)argc;

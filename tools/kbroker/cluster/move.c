@@ -172,7 +172,8 @@ static int reassign_topic(const char *arg, void *context)
 			turned.id[i] = replicas->id[(place.partition + i) % replicas->count];
 		ret = move(&place, &turned);
 		if (ret != KB_OK && place.partition)
-			kb_fail(0, NULL, "the command has begun to move partitions 0 to %d of topic %s",
+			kb_fail(0, NULL,
+				"the command has started to move partitions 0 to %d of topic %s",
 				(int)place.partition - 1, place.topic);
 	}
 	return ret;
@@ -180,8 +181,10 @@ static int reassign_topic(const char *arg, void *context)
 
 int kb_cluster_reassign(int argc, char **argv)
 {
-	static const struct kb_changes partitions = { check_reassign, reassign, "begun to move these partitions" };
-	static const struct kb_changes topics = { check_topic, reassign_topic, "begun to move these topics" };
+	static const struct kb_changes partitions = { check_reassign, reassign,
+						      "started to move these partitions" };
+	static const struct kb_changes topics = { check_topic, reassign_topic,
+						  "started to move these topics" };
 	struct kbd_set replicas;
 	int ret = read_replicas(&replicas);
 
@@ -189,7 +192,8 @@ int kb_cluster_reassign(int argc, char **argv)
 		return ret;
 	ret = kb_change_each(argc, argv, kb_opt_has("all-partitions") ? &topics : &partitions, &replicas);
 	if (ret == KB_OK)
-		kb_remark("the move has begun; 'kbroker cluster status' lists the partitions until they have arrived");
+		kb_remark("the move has started; 'kbroker cluster status' lists the partitions "
+			  "until it has finished");
 	return ret;
 }
 
@@ -259,7 +263,7 @@ static int elect_leaderless(void)
 	if (!running.found || running.state != KBROKER_CLUSTER_STATE_ACTIVE ||
 	    !kb_replicas_each(take_leaderless, &all))
 		ret = kb_fail(ENODEV, "run this on a node whose broker is active",
-			      "cannot elect leaders: this node does not know the partitions");
+			      "cannot elect leaders: this node has no metadata for the partitions");
 	else if (all.count)
 		ret = kb_change_each(all.count, all.name, &elections, NULL);
 	if (ret == KB_OK)

@@ -30,7 +30,7 @@ const char *kb_outlook_left(const struct kb_outlook *outlook, int64_t time_ms, c
 	if (!outlook->planned)
 		return "the controller is making a plan";
 	if (!count)
-		return "no move is under way";
+		return "no move is in progress";
 	snprintf(buf, KB_LEFT_TEXT, "%u partition%s, %s%s%s left", count, KB_PLURAL(count),
 		 kb_human_bytes(outlook->bytes, bytes), time_ms < 0 ? "" : ", about ",
 		 time_ms < 0 ? "" : rough_span(time_ms, span));
@@ -137,7 +137,7 @@ static void print_remedy(uint32_t id, bool has_replicas)
 	char text[96];
 
 	snprintf(text, sizeof(text),
-		 "start it, or if it is gone for good, run 'kbroker cluster leave --id %u'", id);
+		 "start it, or if it is permanently lost, run 'kbroker cluster leave --id %u'", id);
 	kb_served_trim(text);
 	printf("%s; %s", has_replicas ? "" : " and has no replicas", text);
 }
@@ -152,7 +152,8 @@ static void print_node(const struct kbd_attr *node)
 	if (flags & KBD_NODE_IS_MAINTAINED) {
 		printf("node %u is in maintenance; 'kbroker cluster maintenance off --id %u' ends that\n", id, id);
 	} else if (node[KBD_NODE_SILENT].data) {
-		printf("node %u has %s for %s", id, failed ? "had no working disk" : "been silent",
+		printf("node %u has %s for %s", id, failed ? "had no working disk" :
+		       "been unreachable",
 		       rough_span((int64_t)kbd_u64(&node[KBD_NODE_SILENT]), span));
 		if (flags & KBD_NODE_IS_REPLACED && replicas)
 			printf(" and is being replaced: %u replica%s left", replicas, KB_PLURAL(replicas));
@@ -160,10 +161,11 @@ static void print_node(const struct kbd_attr *node)
 			print_remedy(id, replicas);
 		putchar('\n');
 	} else if (flags & KBD_NODE_IS_UNREACHED) {
-		printf("node %u cannot be reached, so it gets no replicas and hands over its leaderships\n", id);
+		printf("node %u cannot be reached, so it gets no replicas and its partitions get "
+		       "new leaders\n", id);
 	} else if (flags & KBD_NODE_IS_SICK) {
-		printf("node %u counts as sick, so it hands over its leaderships%s\n", id,
-		       flags & KBD_NODE_IS_SLOW ? " and leaves in-sync sets" : "");
+		printf("node %u is unhealthy, so its partitions get new leaders%s\n", id,
+		       flags & KBD_NODE_IS_SLOW ? " and it leaves the ISR" : "");
 	} else if (flags & KBD_NODE_IS_NEW) {
 		printf("node %u is getting its share of the replicas\n", id);
 	}
@@ -176,7 +178,7 @@ void kb_outlook_print_healing(const struct kb_outlook *outlook)
 	size_t pos = 0;
 	char span[24];
 
-	printf("healing is %s a node is replaced after %s of silence\n",
+	printf("healing is %s a node is replaced after it is unreachable for %s\n",
 	       outlook->heal ? "on:" : "off; with 'kbroker cluster heal on'", rough_span(outlook->after_ms, span));
 	while (kb_outlook_next(outlook, &pos, KBD_A_NODE, node, KBD_NODE_END))
 		print_node(node);

@@ -44,7 +44,7 @@ static int cancel(void)
 	int ret = kb_goal_set(&goal, NULL);
 
 	if (ret == KB_OK)
-		kb_remark("cancelled: moves under way are undone, and finished ones stay");
+		kb_remark("cancelled: moves in progress are reverted, and finished ones are kept");
 	return ret;
 }
 
@@ -68,9 +68,10 @@ int kb_cluster_rebalance(int argc, char **argv)
 	if (!file)
 		return kb_goal_run(&goal);
 	if (goal.factor)
-		return kb_usage("--file does not go with --replication-factor: the file lists all replicas");
+		return kb_usage("--file cannot be used with --replication-factor: the file lists "
+				"all replicas");
 	goal.kind = KBD_TO_MOVE;
-	goal.failure = "cannot make the moves of the file";
+	goal.failure = "cannot apply the moves in the file";
 	ret = kb_assignment_read(file, &goal.moves) ?: kb_goal_run(&goal);
 	free(goal.moves.entry);
 	return ret;

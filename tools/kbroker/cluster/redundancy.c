@@ -41,7 +41,8 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 
 	if (fewest >= REPLICAS_WANTED && found->min_isr[n] == 1) {
 		*remedy = kb_asprintf("topic alter %s --config min.insync.replicas=%zu", own[n].name, fewest / 2 + 1);
-		return kb_asprintf("Topic %s has min.insync.replicas=1: commits of %s may be on one disk alone.",
+		return kb_asprintf("Topic %s has min.insync.replicas=1: commits of %s may be on "
+				   "only one disk.",
 				   own[n].name, own[n].needed_by);
 	}
 	if (!fewest || fewest >= found->brokers.count)
@@ -53,5 +54,6 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 				      kb_ids_text(&found->brokers, ids), own[n].name);
 	return kb_asprintf("Topic %s has only %zu replica%s of some partitions: %s stop when %s.", own[n].name, fewest,
 			   fewest == 1 ? "" : "s", own[n].needed_by,
-			   fewest == 1 || found->min_isr[n] >= fewest ? "one broker does" : "two brokers do");
+			   fewest == 1 || found->min_isr[n] >= fewest ? "one broker fails" :
+			   "two brokers fail");
 }

@@ -80,9 +80,9 @@ static void print_tls(const struct kb_setup *node)
 	if (!node->tls.mode)
 		return;
 	if (node->tls.certificate[0])
-		puts("Clients with TLS go on as they are. Revoke the certificates of the lost nodes.");
+		puts("Clients with TLS need no change. Revoke the certificates of the lost nodes.");
 	else
-		printf("The cluster's certificate authority changes with the token. Clients with TLS\n"
+		printf("The cluster's CA changes with the token. Clients with TLS\n"
 		       "cannot connect until they have the new %s/" KBD_TLS_AUTHORITY ".\n", node->dir);
 }
 
@@ -108,8 +108,10 @@ static int check_survey(const struct kb_survey *survey)
 			       "the cluster needs no rescue: the nodes that are left are a majority");
 	if (foreign && !kb_opt_has("survivors"))
 		return kb_fail(EEXIST,
-			       "if a rescue has begun there, run the command that it printed; otherwise name the nodes that go on with --survivors",
-			       "node %d runs with another token or certificate", foreign->id);
+			       "if a rescue was started there, run the command that it printed; "
+			       "otherwise name the surviving nodes with --survivors",
+			       "node %d is running with a different token or certificate",
+			       foreign->id);
 	for (i = 0; i < survey->nodes; i++)
 		if (survey->node[i].survives && survey->node[i].broker)
 			return KB_OK;
@@ -123,9 +125,12 @@ static void print_plan(const struct rescue *rescue, const struct kb_survey *surv
 	kb_survey_print(survey);
 	if (kb.json)
 		return;
-	puts("\nThe rescue gives up the lost nodes for good, with the records that only they have.");
+	puts("\n"
+	     "The rescue removes the lost nodes permanently; records that only they have are "
+	     "lost.");
 	puts("If one of them is only stopped, start it first, or name it with --survivors.");
-	puts("The survivors get a new token. Their brokers restart, which ends readers of devices.");
+	puts("The survivors get a new token. Their brokers restart, which disconnects programs "
+	     "that read devices.");
 	if (survey->level < KBD_LEVEL)
 		printf("The cluster's level rises from %u to %d: all nodes need this version.\n", survey->level,
 		       KBD_LEVEL);
@@ -147,7 +152,8 @@ static int confirm(const struct rescue *rescue)
 
 		if (strcmp(now, rescue->survivors))
 			ret = kb_fail(EAGAIN, "nothing was changed; run this again",
-				      "other nodes answer by now: %s instead of %s", now, rescue->survivors);
+				      "the responding nodes have changed: %s instead of %s",
+				      now, rescue->survivors);
 		free(now);
 	}
 	kb_survey_free(&again);
@@ -196,7 +202,8 @@ static int check_awaited(struct rescue *rescue)
 		 kb_lines_have(lines, "broker", node->id) != !!rescue->broker[0])
 		ret = kb_fail(ESTALE,
 			      "save records that only it has with 'kbroker log dump', then empty both of its directories and run 'kbroker cluster join'",
-			      "the cluster does not wait for node %" PRId64 ": it has gone on without this node",
+			      "the cluster is not waiting for node %" PRId64 ": it has continued "
+			      "without this node",
 			      node->id);
 	unlink(path);
 	free(path);
@@ -236,7 +243,7 @@ static int check_module(const struct rescue *rescue)
 	if (!running.found || running.level >= KBD_MODULE_LEVEL)
 		return KB_OK;
 	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade --force' first",
-		       "cannot rescue the cluster: the module that is loaded is older than this command");
+		       "cannot rescue the cluster: the loaded module is older than this command");
 }
 
 /* A stop ends the connections that have proved the old secret, and only a broker that has started reports its logs. */
@@ -330,7 +337,7 @@ static int wait_rescued(struct rescue *rescue, char **lines)
 		nanosleep(&step, NULL);
 	} while (kb_daemon_pid(node->dir) && kb_mono_ms() < end);
 	return kb_fail(ETIMEDOUT, "see the daemon's log, start the other survivors, and run this again",
-		       "the rescue has begun, but this node is not active yet");
+		       "the rescue has started, but this node is not active yet");
 }
 
 static void print_result(const struct rescue *rescue, const char *lines)
@@ -343,17 +350,20 @@ static void print_result(const struct rescue *rescue, const char *lines)
 	puts("They cannot talk to this cluster, but together they would serve clients as the old one.");
 	print_tls(&rescue->node);
 	if (awaited) {
-		printf("\nNo partition has a leader until these nodes have followed: ");
+		printf("\nNo partition has a leader until these nodes have joined: ");
 		list_awaited(lines, stdout);
-		puts("\nIf one of them is lost after all, run 'kbroker cluster leave --id N'.");
+		puts("\nIf one of them turns out to be lost, run 'kbroker cluster leave --id N'.");
 	}
 	if (awaited || (rescue->survivors && strchr(rescue->survivors, ','))) {
-		puts("One that has lost its daemon's directory needs 'kbroker cluster join' with the token below.");
+		puts("A node that has lost its daemon's directory needs 'kbroker cluster join' "
+		     "with the token below.");
 		puts("Run this on each other survivor:");
 		kb_setup_print_rescue(&rescue->node);
 		return;
 	}
-	puts("\nPartitions have fewer replicas now, and accept records whatever min.insync.replicas says.");
+	puts("\n"
+	     "Partitions have fewer replicas now, and accept records regardless of "
+	     "min.insync.replicas.");
 	puts("Add nodes with this command, then run 'kbroker cluster rebalance --replication-factor 3':");
 	kb_setup_print_join(&rescue->node);
 }
@@ -376,9 +386,9 @@ static int carry_out(struct rescue *rescue)
 static int check_options(void)
 {
 	if (kb_opt_has("join") && kb_opt_has("survivors"))
-		return kb_usage("give --survivors at the first survivor, and --join at the others");
+		return kb_usage("give --survivors on the first survivor, and --join on the others");
 	if (kb_opt_has("token") && !kb_opt_has("join"))
-		return kb_usage("--token needs --join: the first survivor makes the new token");
+		return kb_usage("--token needs --join: the first survivor creates the new token");
 	if (kb.json && !kb_opt_has("dry-run"))
 		return kb_usage("--json needs --dry-run");
 	return KB_OK;
@@ -392,8 +402,10 @@ static int check_directory(const struct rescue *rescue)
 		return KB_OK;
 	return kb_fail(ENOENT, kb_opt_has("join") ?
 		       "run 'kbroker cluster join' with the same address and token: the broker keeps its logs" :
-		       "begin on a survivor that has one; if none has, see --rescue of 'kbroker cluster init'",
-		       "this machine is not a node of a cluster: it has no daemon's directory %s", rescue->node.dir);
+		       "start on a survivor that has one; if none has, see --rescue of 'kbroker "
+		       "cluster init'",
+		       "this machine is not a node of a cluster: it has no daemon directory %s",
+		       rescue->node.dir);
 }
 
 /** kb_cluster_rescue() - "cluster rescue" */
@@ -412,7 +424,8 @@ int kb_cluster_rescue(int argc, char **argv)
 	if (ret == KB_OK && !rescue.begun)
 		ret = kb_opt_has("join") ? prepare_other(&rescue) : prepare_first(&rescue);
 	if (ret == KB_OK && rescue.begun)
-		kb_remark("the rescue of this node has begun before, and keeps its survivors");
+		kb_remark("the rescue of this node was started earlier, and keeps its list of "
+			  "survivors");
 	if (ret == KB_OK && !kb_opt_has("dry-run"))
 		ret = carry_out(&rescue);
 	free(rescue.survivors);

@@ -50,7 +50,7 @@ static bool daemon_has_unit(const char *dir)
 
 static int fail_stranded(const char *dir)
 {
-	return kb_fail(ESTALE, NULL, "the daemon of %s runs, but cannot use its log", dir);
+	return kb_fail(ESTALE, NULL, "the daemon of %s is running, but cannot use its log", dir);
 }
 
 /**
@@ -287,7 +287,7 @@ int kb_cluster_start(int argc, char **argv)
 static int stop_with_retries(const char *dir)
 {
 	if (unit_state(dir, KB_BROKER_UNIT) == KB_UNIT_STARTING && !kb_has_broker()) {
-		kb_remark("stopping %s, too, which is trying to start", KB_BROKER_UNIT);
+		kb_remark("also stopping %s, which is trying to start", KB_BROKER_UNIT);
 		if (kb_unit_stop(KB_BROKER_UNIT))
 			return KB_REFUSED;
 	}

@@ -205,7 +205,7 @@ static int check_others(const char *dir, const struct kb_node_tls *tls, struct n
 
 	if (!kb_opt_has("force") &&
 	    list_nodes(nodes, own,
-		       "cannot check the other nodes (--force leaves that out)") != KB_OK)
+		       "cannot check the other nodes (--force skips the check)") != KB_OK)
 		return KB_REFUSED;
 	if (probe(dir, NEW_CONF, nodes) != KB_OK)
 		return KB_REFUSED;
@@ -236,8 +236,10 @@ static int wait_for_change(const char *dir, uint8_t mode)
 				     (!running.member || running.tls == mode)))
 			break;
 		if (kb_mono_ms() > end_ms) {
-			ret = kb_fail(ETIMEDOUT, "if it is of an older version, run 'kbroker upgrade'",
-				      "the daemon of %s does not follow the change; its log may say why", dir);
+			ret = kb_fail(ETIMEDOUT,
+				      "if it has an older version, run 'kbroker upgrade'",
+				      "the daemon of %s has not applied the change; its log may "
+				      "say why", dir);
 			break;
 		}
 		nanosleep(&step, NULL);

@@ -186,7 +186,8 @@ static int take_token(const struct kb_setup *old, struct kb_setup *setup)
 	if (memcmp(setup->token.cluster, old->token.cluster, sizeof(old->token.cluster)))
 		return kb_fail(EINVAL, NULL, "--token: this is the token of another cluster");
 	if (!memcmp(setup->token.secret, old->token.secret, sizeof(old->token.secret)))
-		return kb_fail(EEXIST, "--new makes another one", "--token: this node has that token already");
+		return kb_fail(EEXIST, "--new generates another one",
+			       "--token: this node already has that token");
 	return KB_OK;
 }
 
@@ -210,7 +211,7 @@ int kb_cluster_rekey(int argc, char **argv)
 	(void)argc;
 	(void)argv;
 	if (first == kb_opt_has("token"))
-		return kb_usage("give --new at the first node, and --token at the others");
+		return kb_usage("give --new on the first node, and --token on the others");
 	old.dir = kb_daemon_dir();
 	setup.dir = kb_daemon_dir();
 	ret = read_token(&old) ?: (first ? make_token : take_token)(&old, &setup) ?: check_stopped(setup.dir) ?:

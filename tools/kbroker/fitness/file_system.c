@@ -20,10 +20,10 @@
 #include "fitness/fitness.h"
 #include "host/mounts.h"
 
-#define IN_MEMORY	"is in memory, and loses all records with the machine"
+#define IN_MEMORY	"is in memory, and loses all records when the machine stops"
 #define NOT_MEASURED	"could not be measured, because "
 #define REMOUNT_RO \
-	"ext4 with errors=continue can drop writes once it is damaged; use errors=remount-ro"
+	"ext4 with errors=continue can drop writes once it is corrupt; use errors=remount-ro"
 /* Of loop devices in files on loop devices */
 #define DEPTH_MAX	8
 /* The owner of a journal in the replies of FS_IOC_GETFSMAP, for both ext4 and XFS */
@@ -36,7 +36,8 @@ static const struct {
 } kinds[] = {
 	{ "@(ext[234]|xfs|btrfs)", KB_FIT, "" },
 	{ "@(tmpfs|devtmpfs|ramfs|rootfs)", KB_UNFIT, IN_MEMORY },
-	{ "@(overlay|aufs)", KB_UNFIT, "is a layer that usually ends with its container, and may ignore syncs" },
+	{ "@(overlay|aufs)", KB_UNFIT,
+	  "is a layer that is usually deleted with its container, and may ignore syncs" },
 	{ "@(nfs*|cifs|smb*|ceph|9p|afs|lustre|fuse*|virtiofs|vboxsf|hostfs)", KB_UNFIT,
 	  "leaves syncs and locks to another machine or program" },
 	{ "*", KB_FIT_UNKNOWN, "is not one that kbroker is tested on" },

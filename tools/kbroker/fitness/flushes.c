@@ -117,11 +117,11 @@ static void judge_disk(struct kb_fitness *fs, const struct kb_fit_disk *disk)
 	else if (!disk->flushed)
 		why = "no sync has flushed it, and perhaps none needed it";
 	else if (records ? disk->skipped : disk->skipped > disk->flushed)
-		why = "not each write to it was flushed, but a layer above may have kept a copy";
+		why = "not every write to it was flushed, but a layer above may have kept a copy";
 	else if (disk->noisy * NOISE > disk->flushed)
 		why = "other programs flush it, too; try again when it is quiet";
 	else if (records && !fs->volumes[disk->volume].opaque && flushes_of(fs, disk->volume) < fs->rounds)
-		why = "not each sync has reached it";
+		why = "not every sync has reached it";
 	if (why)
 		kb_fit_lower(fs, KB_FIT_UNKNOWN, "could not be measured on the disk %s, because %s", disk->name, why);
 }

@@ -600,9 +600,10 @@ static int cmd_delete(int argc, char **argv)
 {
 	bool begun = kb_opt_has("no-wait");
 	const struct kb_changes groups = { check_group, delete_group,
-		begun ? "begun to delete these groups" : "deleted these groups" };
+		begun ? "started to delete these groups" : "deleted these groups" };
 	const struct kb_changes offsets = { check_offsets, delete_offsets,
-		begun ? "begun to delete the offsets of these groups" : "deleted the offsets of these groups" };
+		begun ? "started to delete the offsets of these groups" :
+			"deleted the offsets of these groups" };
 	struct deleting d = { 0 };
 	int ret = read_offsets(&d.offsets);
 

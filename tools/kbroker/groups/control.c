@@ -84,7 +84,8 @@ static void tell_silent(const struct kb_group *group)
 	for (at = group->offsets; at < group->offsets + group->count; at++) {
 		if (KB_QUEUE(at->queue, LEADER_ERROR) <= 0)
 			continue;
-		kb_remark("the leader of %s/%" PRId32 " does not answer, and follows when it hears from the controller",
+		kb_remark("the leader of %s/%" PRId32 " does not answer, and will apply the change "
+			  "when it reaches the controller",
 			  at->topic, at->partition);
 		return;
 	}
@@ -109,8 +110,10 @@ static int await_leaders(struct control *c, bool paused)
 			return KB_OK;
 		}
 	} while (kb_mono_ms() < give_up && !kb_poll(NULL, 0, AGAIN_MS));
-	return kb_fail(ETIMEDOUT, "it follows when it hears from the controller; see 'kbroker cluster status'",
-		       "group %s is %s, but the leader of %s/%" PRId32 " does not know that yet", c->name,
+	return kb_fail(ETIMEDOUT, "it applies the change when it reaches the controller; see "
+				  "'kbroker cluster status'",
+		       "group %s is %s, but the leader of %s/%" PRId32 " has not applied that yet",
+		       c->name,
 		       paused ? "paused" : "resumed", at->topic, at->partition);
 }
 
@@ -171,7 +174,8 @@ static int check_leaders(const struct kb_group *group)
 
 	for (at = group->offsets; at < group->offsets + group->count; at++)
 		if (at->queue->chosen && (KB_QUEUE(at->queue, LEADER_ERROR) > 0 || at->lag < 0))
-			return kb_fail(EAGAIN, "run the command again when it does, or leave it out with --topic",
+			return kb_fail(EAGAIN, "run the command again when the leader answers, or "
+					       "exclude that partition with --topic",
 				       "nothing was purged: the leader of %s/%" PRId32 " does not answer", at->topic,
 				       at->partition);
 	return KB_OK;
@@ -257,7 +261,8 @@ static int find_topic(const struct kb_group *group, const struct kb_job_name *jo
 	size_t i;
 
 	if (!topic && group->count && strcmp(group->offsets->topic, group->offsets[group->count - 1].topic))
-		return kb_usage("group %s has several topics, so give the job's with --topic", group->name);
+		return kb_usage("group %s has several topics, so name the job's topic with --topic",
+				group->name);
 	for (i = 0; i < group->count; i++) {
 		if (topic && strcmp(topic, group->offsets[i].topic))
 			continue;
@@ -281,7 +286,7 @@ static int run_change(struct kb_job_change *change)
 	if (!err)
 		return KB_OK;
 	if (err == -EALREADY)
-		cause = cancel ? "it is finished already" : "it is neither held nor delayed";
+		cause = cancel ? "it is already finished" : "it is neither held nor delayed";
 	else if (err == -ERANGE)
 		cause = "the partition does not have that offset yet";
 	else

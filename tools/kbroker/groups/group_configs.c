@@ -302,7 +302,9 @@ static int show_all(struct kb_nl *nl, const char *name)
 	}
 	/* The configs exist without the group, and do not depend on its coordinator. */
 	if (ret && ret != -ENOENT)
-		kb_warn("cannot tell which values are in effect for group %s: %s", name, kb_errno_cause(ret));
+		kb_warn_hint("run the command again when 'kbroker group describe' shows the group",
+			     "cannot tell which values are in effect for group %s: %s", name,
+			     kb_errno_cause(ret));
 	if (group && (!group->count || KB_QUEUE(group->offsets->queue, DEFAULTS) < 0))
 		group = NULL;
 	ret = show_group(nl, name, kb.json ? write_all : print_all, group);
@@ -402,8 +404,10 @@ static void warn_of_backoff(struct kb_nl *nl, const char *group)
 	int64_t most = kb_group_config_number(nl, group, KBROKER_A_GROUP_CONFIG_QUEUE, "share.retry.backoff.max.ms");
 
 	if (most >= 0 && first > most)
-		kb_warn("share.retry.backoff.ms is %" PRId64 ", but share.retry.backoff.max.ms cuts each pause to %"
-			PRId64 " ms", first, most);
+		kb_warn_hint("raise share.retry.backoff.max.ms, or let --retry-for set both",
+			     "share.retry.backoff.ms is %" PRId64 ", but "
+			     "share.retry.backoff.max.ms limits each backoff to %" PRId64 " ms",
+			     first, most);
 }
 
 /* Configs named consumer.* are for the consumer group protocol, and all others for share groups. */
@@ -417,9 +421,11 @@ static void warn_of_kind(const struct kb_nl_msg *msg, void *arg)
 	for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_CONFIG, i, &pair); i++) {
 		consumers = !strncmp(pair.name, "consumer.", strlen("consumer."));
 		if (strcmp(group->kind, consumers ? "consumer" : "share"))
-			kb_warn("%s has no effect on a %s group: it is for %s", pair.name,
-				group->kind,
-				consumers ? "group.protocol=consumer" : "share groups");
+			kb_warn_hint("remove it with --delete-config, unless the members will "
+				     "change their protocol",
+				     "%s has no effect on a %s group: it is for %s", pair.name,
+				     group->kind,
+				     consumers ? "group.protocol=consumer" : "share groups");
 	}
 }
 
@@ -432,7 +438,7 @@ static void tell_of_group(struct kb_nl *nl, const char *name, int64_t retry_ms)
 	size_t i;
 
 	if (err == -ENOENT)
-		kb_remark("group %s does not exist yet; the configs wait for it", name);
+		kb_remark("group %s does not exist yet; the configs apply once it does", name);
 	if (group && group->members_count)
 		show_group(nl, name, warn_of_kind, group);
 	group = NULL;

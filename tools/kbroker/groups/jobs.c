@@ -277,7 +277,7 @@ static void list_backlog(struct listing *l, const struct kb_backlog *backlog)
 	if (at->lag >= 0)
 		list_run(l, &rest);
 	else
-		l->ret = kb_fail(EAGAIN, "run the command again when it does",
+		l->ret = kb_fail(EAGAIN, "run the command again when the leader answers",
 				 "the newest jobs of %s/%" PRId32 " are missing, because its leader does not answer",
 				 at->topic, at->partition);
 }
@@ -333,7 +333,7 @@ static int list_group(struct listing *l, const struct kb_group *group)
 	if (is_full(l))
 		kb_remark("there are more than these %" PRId64 " jobs; '--limit 0' shows all", l->limit);
 	if (l->hidden)
-		kb_remark("keys and values are left out where you may not read the topic");
+		kb_remark("keys and values are left out for topics that you may not read");
 	return ret ?: l->ret ?: kb_out_check();
 }
 

@@ -16,12 +16,16 @@ const struct kb_queue_count kb_queue_counts[] = {
 	{ KBROKER_A_QUEUE_WAITING, "waiting", "kbroker_queue_waiting_jobs", "Jobs that wait for a worker." },
 	{ KBROKER_A_QUEUE_WORKING, "working", "kbroker_queue_working_jobs", "Jobs that are being worked on." },
 	{ KBROKER_A_QUEUE_DELAYED, "delayed", "kbroker_queue_delayed_jobs", "Jobs that wait for a time or retry." },
-	{ KBROKER_A_QUEUE_BLOCKED, "blocked", "kbroker_queue_blocked_jobs", "Waiting jobs whose key is not free." },
+	{ KBROKER_A_QUEUE_BLOCKED, "blocked", "kbroker_queue_blocked_jobs",
+	  "Waiting jobs that are blocked by an earlier job with their key." },
 	{ KBROKER_A_QUEUE_FAILED, "failed", "kbroker_queue_failed_jobs", "Jobs whose dead letter is not written yet." },
-	{ KBROKER_A_QUEUE_ACCEPTED, "accepted", "kbroker_queue_accepted_total", "Jobs that were done." },
-	{ KBROKER_A_QUEUE_RETRIES, "retries", "kbroker_queue_retries_total", "Deliveries after a job's first." },
+	{ KBROKER_A_QUEUE_ACCEPTED, "accepted", "kbroker_queue_accepted_total",
+	  "Jobs that were completed." },
+	{ KBROKER_A_QUEUE_RETRIES, "retries", "kbroker_queue_retries_total",
+	  "Redeliveries of jobs." },
 	{ KBROKER_A_QUEUE_DEAD, "dead_letters", "kbroker_queue_dead_letters_total", "Dead letters that were written." },
-	{ KBROKER_A_QUEUE_DROPPED, "dropped", "kbroker_queue_dropped_total", "Jobs given up without a dead letter." },
+	{ KBROKER_A_QUEUE_DROPPED, "dropped", "kbroker_queue_dropped_total",
+	  "Jobs dropped without a dead letter." },
 	{ KBROKER_A_QUEUE_REDRIVEN, "redriven", "kbroker_queue_redriven_total", "Finished jobs that were redriven." },
 	{ KBROKER_A_QUEUE_LOST, "lost", "kbroker_queue_lost_total", "Unfinished jobs that retention removed." },
 	{ 0 }
@@ -243,7 +247,8 @@ int kb_job_name_parse(const char *text, struct kb_job_name *job)
 		return kb_usage("'%s' is not a job, which is PARTITION:OFFSET like 0:17, or TOPIC/PARTITION/OFFSET",
 				text);
 	if (topic && *job->topic && strcmp(topic, job->topic))
-		return kb_usage("job %s is not of topic %s, which --topic names", text, topic);
+		return kb_usage("job %s does not belong to topic %s, which --topic names",
+				text, topic);
 	job->partition = atoi(partition);
 	job->offset = atoll(offset);
 	return KB_OK;

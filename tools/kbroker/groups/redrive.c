@@ -198,7 +198,7 @@ static int set_mark(struct redrive *r, const struct box *box, struct place *plac
 		return KB_REFUSED;
 	msg = kb_group_request(&r->nl, KBROKER_CMD_GROUP_OFFSET_SET, 0, r->source.marker);
 	kb_group_put_offset(msg, box->name, place->partition, &place->mark);
-	return kb_group_change(&r->nl, msg, "cannot note which dead letters are redriven");
+	return kb_group_change(&r->nl, msg, "cannot record which dead letters are redriven");
 }
 
 /* ---- one letter ---- */
@@ -415,8 +415,8 @@ static void report(struct redrive *r, const struct box *box)
 		putchar('\n');
 	}
 	if (box->gone)
-		kb_warn("topic %s no longer has the records of %" PRId64
-			" dead letter%s; 'kbroker work %s --group NEW -- COMMAND' works on all letters there",
+		kb_warn("topic %s no longer has the records of %" PRId64 " dead letter%s; 'kbroker "
+			"work %s --group NEW -- COMMAND' works on all dead letters there",
 			topic, box->gone, box->gone == 1 ? "" : "s", box->name);
 }
 
@@ -500,7 +500,7 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 
 		/* A replica that is behind would make the records of letters look gone. */
 		if (KB_QUEUE(at->queue, LEADER_ERROR) > 0 && (!only || !strcmp(only, at->topic)))
-			return kb_fail(EAGAIN, "run the command again when it does",
+			return kb_fail(EAGAIN, "run the command again when the leader answers",
 				       "the leader of %s-%" PRId32 " does not answer", at->topic, at->partition);
 		configured = at->queue->dead_topic ?: configured;
 		if (i + 1 < group->count && !strcmp(at->topic, at[1].topic))
@@ -514,11 +514,13 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 	if (!found)
 		return kb_queue_refuse_topic(group, only);
 	if (ret == KB_OK && r->damaged)
-		return kb_fail(EBADMSG, "run the command at another node, or work on the dead-letter topic as a queue",
-			       "left %" PRId64 " dead letter%s whose original record is damaged", r->damaged,
+		return kb_fail(EBADMSG, "run the command on another node, or work on the "
+					"dead-letter topic as a queue",
+			       "left %" PRId64 " dead letter%s whose original record is corrupt",
+			       r->damaged,
 			       r->damaged == 1 ? "" : "s");
 	if (ret == KB_OK && r->gone && !kb_opt_has("dry-run"))
-		return kb_fail(ERANGE, "--skip-gone gives such letters up, also for later runs",
+		return kb_fail(ERANGE, "--skip-gone skips such dead letters, also in later runs",
 			       "left %" PRId64 " dead letter%s whose original record is gone",
 			       r->gone, r->gone == 1 ? "" : "s");
 	return ret;

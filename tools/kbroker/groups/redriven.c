@@ -107,7 +107,8 @@ static int write_note(struct kb_redriven *notes, const char *list)
 		notes->writer = NULL;
 	if (err)
 		return kb_fail(-err, "run the command again; it repeats the last jobs",
-			       "cannot note in topic " KB_REDRIVEN_TOPIC " which dead letters are redriven: %s",
+			       "cannot record in topic " KB_REDRIVEN_TOPIC
+			       " which dead letters are redriven: %s",
 			       kb_errno_cause(-err));
 	return KB_OK;
 }

@@ -118,12 +118,12 @@ static void warn_of(const struct kb_unsaved *all, const struct kb_unsaved_hold *
 
 void kb_unsaved_end(struct kb_unsaved *all, bool kept)
 {
-	char *undo = kb_asprintf("'kbroker topic undelete %s' brings them back for a limited time",
+	char *undo = kb_asprintf("'kbroker topic undelete %s' restores them for a limited time",
 				 all->topic);
 	size_t i;
 
 	for (i = 0; i < all->count; i++) {
-		warn_of(all, &all->holds[i], kept ? undo : "they cannot be brought back");
+		warn_of(all, &all->holds[i], kept ? undo : "they cannot be restored");
 		free(all->holds[i].name);
 		free(all->holds[i].saved);
 	}

@@ -133,7 +133,9 @@ static bool broker_runs(void)
 int kb_topic_dev_await(const char *topic, struct kb_topic_dev *dev)
 {
 	if (kb_opt_has("wait") && !kb_topic_name_problem(topic) && !broker_runs()) {
-		kb_warn("waiting for topic %s: broker %s does not run", topic, kb_broker_name());
+		kb_warn_hint("start the broker, or check --broker",
+			     "waiting for topic %s: broker %s is not running", topic,
+			     kb_broker_name());
 		while (!broker_runs() && !kb_interrupted())
 			kb_poll(NULL, 0, KBL_COMEBACK_MS);
 	}
@@ -314,7 +316,7 @@ int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err)
 		hint = "'kbroker cluster upgrade' enables them once all brokers support them";
 		break;
 	case ENOMEM:
-		cause = "the broker's memory for groups is used up";
+		cause = "the broker's memory for groups is exhausted";
 		hint = "delete unused groups, or raise group.memory.max.bytes with 'kbroker broker alter'";
 		break;
 	case ENOSPC:
@@ -350,7 +352,7 @@ int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err)
  */
 int kb_topic_ended(const struct kb_topic_dev *dev)
 {
-	return kb_fail(ENODEV, "'kbroker broker list' shows whether it runs",
+	return kb_fail(ENODEV, "'kbroker broker list' shows whether it is running",
 		       "stopped reading topic %s: its broker has stopped, or the topic was deleted", dev->topic);
 }
 

@@ -13,7 +13,9 @@
 
 void kb_warn_unmatched(const char *what, const char *name, const char *why)
 {
-	kb_warn("%s '%s' may not match what you mean: %s", what, name, why);
+	kb_warn_hint("names are compared byte for byte; unless you meant exactly this one, remove "
+		     "the entry and add it again",
+		     "%s '%s' may not match what you mean: %s", what, name, why);
 }
 
 const char *kb_name_doubt(const char *name)
@@ -21,9 +23,9 @@ const char *kb_name_doubt(const char *name)
 	size_t len = strlen(name);
 
 	if (strpbrk(name, "*?") || name[0] == '^')
-		return "it is taken as one name, not a pattern";
+		return "it is treated as one name, not a pattern";
 	if (strpbrk(name, ",;"))
-		return "it is taken as one name, not a list";
+		return "it is treated as one name, not a list";
 	if (len && (isspace((unsigned char)name[0]) || isspace((unsigned char)name[len - 1])))
 		return "it begins or ends with a space";
 	return NULL;
@@ -115,9 +117,9 @@ void kb_warn_user(const char *what, const char *name)
 		why = kb_asprintf("a certificate's subject is written like '%s', in the order of '%s'", subject,
 				  "openssl x509 -noout -subject -nameopt RFC2253");
 	else if (!strncasecmp(name, "User:", 5))
-		why = kb_asprintf("'%.5s' becomes a part of the name; write '%s'", name, name + 5);
+		why = kb_asprintf("'%.5s' becomes part of the name; write '%s'", name, name + 5);
 	else if (!strcasecmp(name, "ANONYMOUS") && strcmp(name, "ANONYMOUS"))
-		why = kb_strdup("clients that do not authenticate are ANONYMOUS, in upper case");
+		why = kb_strdup("unauthenticated clients are ANONYMOUS, in upper case");
 	/* CN=*.example.org is a subject as it is, but more often somebody hopes for a pattern. */
 	else if (!subject || strchr(name, '*'))
 		kb_warn_name(what, name);

@@ -74,7 +74,7 @@ static int failed(const struct progress *p, const char *what)
 	else if (p->error == EIO)
 		hint = "see the kernel's log (dmesg) for the disk's error";
 	else if (p->error == EBADMSG)
-		hint = "with the broker stopped, 'kbroker repair DIR' says what can be saved";
+		hint = "with the broker stopped, 'kbroker repair DIR' shows what can be recovered";
 	else if (p->error == ETIMEDOUT)
 		hint = "a change needs a majority of the cluster's daemons: see 'kbroker cluster status'; "
 		       KB_HINT_RESCUE;

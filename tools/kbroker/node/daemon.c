@@ -206,7 +206,7 @@ static int open_socket(const char *dir)
 		return -1;
 	if (err == ENOENT && kb_daemon_pid(dir))
 		kb_fail(err, "unless it is just starting or stopping, restart it",
-			"the daemon of %s runs, but its socket is missing", dir);
+			"the daemon of %s is running, but its socket is missing", dir);
 	else if (err == ENOENT || err == ECONNREFUSED)
 		kb_fail(err, "'kbroker cluster start' starts it", "the daemon of %s is not running", dir);
 	else if (err == ENAMETOOLONG)
@@ -364,7 +364,8 @@ int kb_answer_refused(struct kb_answer *answer, const char *what)
 	kb_fail((int)refused,
 		!strncmp(text, KBD_TLS_CUT_OFF, strlen(KBD_TLS_CUT_OFF)) ? HINT_RENEW :
 		refused == ENOTCONN ? HINT_MAJORITY :
-		refused == EPROTO ? "another node, which has the controller, runs an older version: upgrade it first" :
+		refused == EPROTO ?
+		"another node, which is the controller, runs an older version: upgrade it first" :
 		NULL, "%s: %s", what, text);
 	kb_answer_free(answer);
 	return KB_REFUSED;

@@ -66,7 +66,7 @@ int kb_node_tls_take_options(struct kb_node_tls *tls)
 		tls->key[0] = '\0';
 	ret = take_path("certificate", tls->certificate) ?: take_path("key", tls->key) ?: take_path("ca", tls->ca);
 	if (ret == KB_OK && tls->certificate[0] && !tls->ca[0])
-		return kb_usage("--certificate needs --ca FILE, with the authority that has issued it");
+		return kb_usage("--certificate needs --ca FILE, with the CA that issued it");
 	return ret;
 }
 

@@ -14,8 +14,10 @@
 
 static void warn_of(uint32_t id, bool fenced)
 {
-	kb_warn("broker %u has not confirmed the change, and may serve by the old rights: %s", id,
-		fenced ? "it is not active; stop it if it runs" : "see 'kbroker cluster status'");
+	kb_warn("broker %u has not confirmed the change, and may still use the old permissions: %s",
+		id,
+		fenced ? "it is not active; stop it if it is running" :
+			 "see 'kbroker cluster status'");
 }
 
 static bool ask_behind(const char *dir, uint64_t index, struct kb_answer *answer)
@@ -85,7 +87,9 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 
 static void warn_of_doubt(const char *cause)
 {
-	kb_warn("cannot tell whether the active brokers have the change: %s", cause);
+	kb_warn_hint("check with 'kbroker cluster status' that there is a controller, and no "
+		     "fenced broker",
+		     "cannot tell whether the active brokers have the change: %s", cause);
 }
 
 void kb_rights_confirm(struct kb_nl *nl)

@@ -176,7 +176,8 @@ int kb_test_clean(struct kb_test *test, int worker, bool keep)
 	/* A process may wait for a broker, and until it has ended it may start one. */
 	for (;;) {
 		ended = worker < 0 || poll(&end, 1, 0) > 0;
-		kb_test_doing(test, "waiting for the test's %s to end", ended ? "brokers" : "processes");
+		kb_test_doing(test, "waiting for the test's %s to exit",
+			      ended ? "brokers" : "processes");
 		for (i = 0; i < KB_TEST_NODES; i++)
 			crash_broker(&test->nodes[i]);
 		if (ended && !has_brokers(test->id))

@@ -103,10 +103,12 @@ static int await(struct kb_test *test, const struct child *child, int64_t ms, ch
 		test->interrupted = true;
 		*message = kb_strdup("interrupted");
 	} else if (!ready) {
-		*message = kb_asprintf("no end after %g s (see --timeout), while %.*s", (double)ms / 1000,
+		*message = kb_asprintf("timed out after %g s (see --timeout), while %.*s",
+				       (double)ms / 1000,
 				       KB_TEST_DOING_SIZE, test->doing);
 	} else if (read(child->socket, &status, 1) != 1) {
-		*message = kb_asprintf("the test's process has died while %.*s", KB_TEST_DOING_SIZE, test->doing);
+		*message = kb_asprintf("the test's process died while %.*s",
+				       KB_TEST_DOING_SIZE, test->doing);
 	} else {
 		*message = status == KB_OK ? NULL : read_output(child);
 		return status;
@@ -159,7 +161,8 @@ static int run_steps(struct kb_test *test, const struct child *worker)
 		int64_t start_ms = kb_mono_ms();
 
 		if (status == KB_TEST_SKIPPED) {
-			add_result(test, step->name, status, start_ms, kb_strdup("needs the step before"));
+			add_result(test, step->name, status, start_ms,
+				   kb_strdup("needs the previous step"));
 			continue;
 		}
 		send(worker->socket, "", 1, MSG_NOSIGNAL);
@@ -198,7 +201,7 @@ static void clean(struct kb_test *test, pid_t worker, bool keep)
 	else
 		status = await(test, &cleaner, test->timeout_ms > CLEAN_MS ? test->timeout_ms : CLEAN_MS, &why);
 	if (status != KB_OK) {
-		message = kb_asprintf("%s; %s may be left", why, dir);
+		message = kb_asprintf("%s; %s may not have been removed", why, dir);
 	} else {
 		message = keep ? kb_asprintf("%s is kept", dir) : kb_strdup("no process, broker or file is left");
 		while (wait(NULL) > 0)
@@ -219,7 +222,8 @@ static void check_kernel(struct kb_test *test)
 		add_result(test, "kernel", KB_TEST_SKIPPED, kb_mono_ms(),
 			   kb_asprintf("no new taint, but cannot read /dev/kmsg: %s", strerror(-test->kmsg)));
 	else if (test->complained)
-		add_result(test, "kernel", KB_REFUSED, kb_mono_ms(), kb_strdup("it has complained during a step"));
+		add_result(test, "kernel", KB_REFUSED, kb_mono_ms(),
+			   kb_strdup("it logged an error during a step"));
 	else
 		add_result(test, "kernel", KB_OK, kb_mono_ms(), kb_strdup("no report of a bug, and no new taint"));
 }
@@ -275,5 +279,5 @@ int kb_test_supervise(struct kb_test *test, int (*conclude)(const struct kb_test
 	if (WIFEXITED(status))
 		return WEXITSTATUS(status);
 	clean(test, -1, false);
-	return kb_fail(EINTR, NULL, "the test was ended by signal %d", WTERMSIG(status));
+	return kb_fail(EINTR, NULL, "the test was killed by signal %d", WTERMSIG(status));
 }

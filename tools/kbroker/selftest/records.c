@@ -218,7 +218,7 @@ static int ask(struct kbr_wire_writer *request, bool fetch, uint8_t **reply, str
 	if (!code && !body->bad)
 		return KB_OK;
 	free(*reply);
-	return kb_fail(0, NULL, "a %s request has failed: %s", fetch ? "Fetch" : "Produce",
+	return kb_fail(0, NULL, "a %s request failed: %s", fetch ? "Fetch" : "Produce",
 		       body->bad ? "the reply is malformed" : kb_kafka_error(code, name));
 }
 

@@ -133,7 +133,8 @@ static int step_devices(struct kb_test *test)
 	    kb_test_write_lines(test, node, LINES) || kb_test_write_damaged(test, node) ||
 	    kb_test_write_batches(test, node) || kb_test_read(test, node) || kb_test_list(node, parts))
 		return KB_REFUSED;
-	return parts[0].segments > 1 ? KB_OK : kb_fail(0, NULL, "the log has not begun a second segment");
+	return parts[0].segments > 1 ? KB_OK : kb_fail(0, NULL,
+						       "the log has not started a second segment");
 }
 
 static int step_kafka(struct kb_test *test)
@@ -207,14 +208,14 @@ const struct kb_test_step kb_test_steps[] = {
 	{ "start", "a broker starts and locks its directory", step_start },
 	{ "topics", "events, lists and devices follow a topic", step_topics },
 	{ "flushes", "the flushes of disks with a write cache are counted", kb_test_flushes },
-	{ "devices", "lines and batches come back from several segments", step_devices },
+	{ "devices", "lines and batches are read back from several segments", step_devices },
 	{ "kafka", "a Kafka client produces and fetches", step_kafka },
 	{ "groups", "a group consumes and commits", step_groups },
-	{ "restart", "records and offsets come back from the disk", step_restart },
-	{ "recovery", "a start after a crash cuts off only a torn write", step_recovery },
-	{ "delete", "a topic is deleted, brought back and removed", step_delete },
+	{ "restart", "records and offsets are read back from the disk", step_restart },
+	{ "recovery", "recovery after a crash truncates only a torn write", step_recovery },
+	{ "delete", "a topic is deleted, restored and removed", step_delete },
 	{ "cluster", "three brokers form a cluster", kb_test_cluster },
-	{ "replicate", "each broker takes writes, and has all records", kb_test_replicate },
+	{ "replicate", "each broker accepts writes, and has all records", kb_test_replicate },
 	{ "failover", "a leader dies, is replaced, and catches up", kb_test_failover },
 	{ "compare", "the files of the replicas have the same records", kb_test_compare },
 	{ 0 }

@@ -48,7 +48,8 @@ static int wait_for(struct kb_test *test, const struct kb_test_node *node, const
 	kb_daemon_last_message(node->daemon, message, sizeof(message));
 	if (!kb_daemon_pid(node->daemon))
 		return kb_fail(0, NULL, "the daemon of node %d has exited: %s", node->id, message);
-	kb_test_doing(test, "waiting for %s at node %d, whose daemon last said \"%s\"", what, node->id, message);
+	kb_test_doing(test, "waiting for %s at node %d, whose daemon last logged \"%s\"",
+		      what, node->id, message);
 	kb_test_pause();
 	return KB_OK;
 }
@@ -169,7 +170,7 @@ int kb_test_failover(struct kb_test *test)
 	pid = kb_daemon_pid(dead->daemon);
 	if (!pid || kill(pid, SIGKILL))
 		return kb_fail(ESRCH, NULL, "the daemon of node %d has exited", dead->id);
-	kb_test_doing(test, "waiting for a killed daemon to end");
+	kb_test_doing(test, "waiting for a killed daemon to exit");
 	waitpid(pid, NULL, 0);
 	return kb_test_command(test, dead, "broker stop --crash") ?: settle(test, dead) ?:
 	       kb_test_write_batches(test, other) ?: start_node(test, dead) ?: settle(test, NULL) ?:

@@ -18,7 +18,8 @@
 static const struct kb_opt delete_opts[] = {
 	{ "offset", 'o', "latest|N|@TIME",
 	  "delete the records below this offset; latest: below the high watermark", true },
-	{ "before-time", 0, "TIME", "delete the records before the first one of this time or later" },
+	{ "before-time", 0, "TIME",
+	  "delete the records before the first one at or after this time" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };

@@ -157,8 +157,11 @@ static void check_min_insync(struct kb_nl *nl, const char *topic)
 	if (wanted > 1 && !replicas)
 		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_replicas, &replicas);
 	if (replicas && replicas < wanted)
-		kb_warn("min.insync.replicas=%ld counts as %ld: topic %s has only %ld replica%s",
-			wanted, replicas, topic, replicas, replicas == 1 ? "" : "s");
+		kb_warn_hint("in a cluster, 'kbroker topic alter --replication-factor' adds "
+			     "replicas",
+			     "min.insync.replicas=%ld is treated as %ld: topic %s has only %ld "
+			     "replica%s", wanted, replicas, topic, replicas,
+			     replicas == 1 ? "" : "s");
 	free(isr);
 }
 
@@ -370,8 +373,9 @@ static int cmd_delete(int argc, char **argv)
 	const struct kb_changes how = {
 		.check = check_delete,
 		.change = delete_topic,
-		.done = kb_opt_has("no-wait") ? "begun to delete these topics" : "deleted these topics",
-		.hint = kb_opt_has("now") ? NULL : "'kbroker topic undelete TOPIC' brings one back",
+		.done = kb_opt_has("no-wait") ? "started to delete these topics" :
+						"deleted these topics",
+		.hint = kb_opt_has("now") ? NULL : "'kbroker topic undelete TOPIC' restores one",
 	};
 	unsigned char id[16];
 	struct kb_nl nl;
@@ -390,7 +394,8 @@ static const char *undelete_hint(int err)
 {
 	switch (-err) {
 	case ENOENT:
-		return "'kbroker topic list --deleted' lists what can be brought back; a replica needs --partition";
+		return "'kbroker topic list --deleted' lists what can be restored; a replica needs "
+		       "--partition";
 	case EEXIST:
 		return "--as gives the topic another name";
 	default:
@@ -409,7 +414,7 @@ static int undelete_topic(struct kb_nl *nl, const char *topic, const char *as)
 	if (as)
 		kb_put_text(msg, KBROKER_A_DELETED_AS, as);
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
-	return kb_op_result(nl, err, op, undelete_hint(err), "cannot bring back topic %s", topic);
+	return kb_op_result(nl, err, op, undelete_hint(err), "cannot restore topic %s", topic);
 }
 
 static int cmd_undelete(int argc, char **argv)
@@ -595,7 +600,7 @@ static int check_changes(void)
 	if (!factor && (dry_run || kb_opt_has("rate")))
 		return kb_usage("--%s is only for --replication-factor", dry_run ? "dry-run" : "rate");
 	if (factor && kb_opt_has("id"))
-		return kb_usage("--replication-factor does not go with --id");
+		return kb_usage("--replication-factor cannot be used with --id");
 	if (factor && other && (dry_run || kb_opt_has("no-wait")))
 		return kb_usage("with --%s, give --replication-factor and --%s in two commands",
 				dry_run ? "dry-run" : "no-wait", other);
@@ -612,7 +617,8 @@ static int read_factor(struct kb_goal *goal)
 	kb_running_get(kb_broker_name(), &running);
 	if (running.found && !running.member)
 		return kb_fail(EOPNOTSUPP,
-			       "'kbroker cluster init' makes a cluster of this broker and its topics; then let more nodes join",
+			       "'kbroker cluster init' turns this broker into a cluster and keeps "
+			       "its topics; then let more nodes join",
 			       "%s: this broker is not in a cluster, so each topic has one replica", goal->failure);
 	return KB_OK;
 }

@@ -133,7 +133,7 @@ static void choose(const struct kb_nl_msg *msg, void *arg)
 
 static int confirm(const struct choice *c, const char *summary)
 {
-	char *question = kb_asprintf("These may have the last copy of acknowledged records:\n%s%s",
+	char *question = kb_asprintf("These may hold the last copy of acknowledged records:\n%s%s",
 				     summary, "Remove them permanently?");
 	bool agreed = kb_opt_has("yes") || kb_confirm(question);
 

@@ -27,7 +27,7 @@ static const struct kb_opt transform_opts[] = {
 	{ "partitioner", 0, "murmur2|crc32",
 	  "choose partitions by key (default: keep the input's partition)" },
 	{ "compression", 'z', "none|gzip|snappy|lz4|zstd", "compress the output (default: none)" },
-	{ "batch-records", 0, "N", "the most records in a batch (default: 1000000)" },
+	{ "batch-records", 0, "N", "maximum number of records in a batch (default: 1000000)" },
 	{ "batch-bytes", 0, "BYTES", "the size at which a batch is full (default: up to 16M)" },
 	{ "linger", 0, "TIME", "how long a batch waits for more records (default: 5ms)" },
 	{ "idle", 0, "TIME", "exit after being idle for this long" },

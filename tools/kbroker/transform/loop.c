@@ -180,7 +180,8 @@ static bool awaits_restore(struct transform *t)
 
 	t->restoring = kb_work_is_restoring(t->options->input, told);
 	if (t->restoring && !told)
-		kb_warn("waiting for topic %s: its restore is unfinished", t->options->input);
+		kb_warn_hint("if 'kbroker restore' was interrupted, run it again",
+			     "waiting for topic %s: its restore is unfinished", t->options->input);
 	return t->restoring;
 }
 
@@ -241,7 +242,7 @@ static void open_circuit(struct transform *t)
 		warn_of_loss(options);
 	/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
 	if (facts.is_new && !t->opened)
-		kb_remark("created group %s, which begins with the oldest record of topic %s",
+		kb_remark("created group %s, which starts at the oldest record of topic %s",
 			  options->group, options->input);
 	t->sift.apply.append_time = facts.append_time;
 	t->opened = true;
@@ -342,7 +343,7 @@ static bool collect(struct transform *t)
 static void note_commit(struct transform *t)
 {
 	if (t->trouble)
-		kb_remark("batches are committed again");
+		kb_remark("batches are being committed again");
 	free(t->trouble);
 	t->trouble = NULL;
 	t->pause_ms = 0;

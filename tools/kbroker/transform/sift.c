@@ -58,8 +58,9 @@ static void acquit(struct kb_sift *sift, const struct walk *walk)
 	if (now < sift->warn_at)
 		return;
 	sift->warn_at = now + WARN_MS;
-	kb_warn("a run for partition %s/%d failed, but its records succeeded on a retry: %s",
-		sift->apply.runner.options->input, walk->lane->partition, walk->first.why);
+	kb_warn_hint("if this recurs, lower --batch-records or raise --timeout",
+		     "a run for partition %s/%d failed, but its records succeeded on a retry: %s",
+		     sift->apply.runner.options->input, walk->lane->partition, walk->first.why);
 }
 
 static void advance(struct kb_sift *sift, struct walk *walk, const struct kb_slice *slice)

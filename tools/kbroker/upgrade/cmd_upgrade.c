@@ -84,7 +84,7 @@ static int refuse_mount(const struct kb_user *user, bool last)
 {
 	char *cgroup = kb_cgroup_of(user->pid), *name = kb_container_name(cgroup);
 
-	kb_fail(EBUSY, last ? "nothing was changed; stop what is named here for the time of the upgrade" : NULL,
+	kb_fail(EBUSY, last ? "nothing was changed; stop it for the duration of the upgrade" : NULL,
 		"cannot replace the module: %s (pid %d) in %s has the devices mounted on %s", user->command, user->pid,
 		name, user->what);
 	free(name);
@@ -366,7 +366,8 @@ static int report(const struct kb_restart *restart, int64_t pause_ms)
 		kb_json_object_end(&js);
 		kb_json_finish(&js);
 	} else if (restart->name[0]) {
-		printf("broker %s runs with the installed module, %s (%s); it was stopped for %.2f s\n",
+		printf("broker %s is running with the installed module, %s (%s); it was stopped "
+		       "for %.2f s\n",
 		       restart->name, version, source, (double)pause_ms / 1000);
 	} else {
 		printf("the installed module, %s (%s), is loaded; no broker was running\n", version, source);
@@ -405,7 +406,7 @@ static int cmd_upgrade(int argc, char **argv)
 	if (geteuid())
 		return kb_fail(EPERM, "run this as root", "cannot replace the module");
 	if (!kb_module_loaded()) {
-		kb_remark("the module is not loaded; the next start of a broker loads the installed one");
+		kb_remark("the module is not loaded; starting a broker loads the installed one");
 		daemon = kb_daemon_dir();
 		ret = restart_daemon(daemon);
 		free(daemon);

@@ -163,7 +163,7 @@ static int show(struct kb_watch *watch)
 	kb_watch_look(watch);
 	ret = kb.json ? print_json(watch) : print_text(watch);
 	if (geteuid() && disk->list[0].outcome == KT_TRY_FAILED)
-		kb_remark("the probe of the disk needs the right to write there: run this as root");
+		kb_remark("the disk check needs write permission there: run this as root");
 	return ret == KB_OK && kb_opt_has("check") && !is_healthy(watch) ? KB_REFUSED : ret;
 }
 

@@ -116,7 +116,8 @@ static int miss_trail(void)
 		return kb_fail(EPERM, "see the kernel's audit records",
 			       "on Linux 6.1 a container's network namespace gets no audit trail");
 	if (!warned)
-		kb_warn("on Linux 6.1 a container's network namespace gets no audit trail");
+		kb_warn_hint("read the kernel's audit records instead",
+			     "on Linux 6.1 a container's network namespace gets no audit trail");
 	warned = true;
 	return kb_out_check();
 }
@@ -163,7 +164,8 @@ static int cmd_monitor(int argc, char **argv)
 	if (ret == KB_OK) {
 		/* for root only; and older modules do not have it */
 		if (kb_nl_subscribe(&events, KBROKER_MCGRP_AUDIT) && kb_opt_has("audit"))
-			ret = kb_fail(EPERM, NULL, "cannot read the audit trail: only root may");
+			ret = kb_fail(EPERM, NULL,
+				      "cannot read the audit trail: this requires root");
 		kb_signals_catch();
 		if (ret == KB_OK)
 			ret = full_state(&nl);

@@ -255,8 +255,9 @@ static int cmd_report(int argc, char **argv)
 		printf("%s\n", path);
 	}
 	if (geteuid())
-		kb_remark("much is missing from the report, since it was not made by root");
-	kb_note("It has names of topics, groups and users, and addresses: look through it before you send it.");
+		kb_remark("the report is incomplete, because the command was not run as root");
+	kb_note("It contains names of topics, groups and users, and addresses: review it before "
+		"you send it.");
 	free(path);
 	return kb_out_check();
 }

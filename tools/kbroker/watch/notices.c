@@ -173,7 +173,7 @@ static bool check_broker(struct kb_watch *watch)
 		    "Broker %s is stopping.", now->broker.name);
 	else if (now->broker.state != KBROKER_BROKER_STATE_RUNNING)
 		add(watch, "broker_down", KB_NOTICE_PROBLEM, kb_strdup(KERNEL_LOG),
-		    "Broker %s does not run.", now->broker.name);
+		    "Broker %s is not running.", now->broker.name);
 	else
 		return true;
 	return false;
@@ -194,7 +194,8 @@ static void check_shortages(struct kb_watch *watch)
 			one->age_ms > LIMIT_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
 			kb_asprintf("Clients reached the limit %s %s ago. %s", one->config,
 				    kb_human_span(one->age_ms, span),
-				    "Requests for more are refused: raise it, or reduce its use."),
+				    "Further requests are refused: raise the limit, or reduce "
+				    "usage."),
 			kbroker("broker describe --configs"), "limit_reached", broker->id,
 			.config = one->config,
 		});
@@ -279,12 +280,13 @@ static void check_space(struct kb_watch *watch)
 	if (largest && largest->bytes > disk->size / 10)
 		add(watch, kind, level,
 		    kbroker_about("topic describe %s --configs", largest->name, "topic list"),
-		    "%s has %s left, and topic %s takes %s. %s.",
+		    "%s has %s left, and topic %s uses %s. %s.",
 		    disk->device, free_text, largest->name, kb_human_bytes(largest->bytes, size),
 		    space_remedy(largest));
 	else
 		add(watch, kind, level, kbroker("topic list --deleted"),
-		    "%s has %s left. This command shows what deleted topics still take.", disk->device, free_text);
+		    "%s has %s left. This command shows the space that deleted topics still use.",
+		    disk->device, free_text);
 }
 
 static void check_syncs(struct kb_watch *watch, const struct kb_snap *before)
@@ -339,7 +341,7 @@ static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic
 	command = log_check_command(&watch->now, part);
 	if (part->damaged >= 0)
 		add(watch, "partition_failed", level, command,
-		    "%s/%" PRId32 " is damaged from offset %" PRId64 " on%s.",
+		    "%s/%" PRId32 " is corrupt from offset %" PRId64 " on%s.",
 		    topic->name, part->index, part->damaged, more);
 	else
 		add(watch, "partition_failed", level, command,
@@ -376,7 +378,7 @@ static void check_flaws(struct kb_watch *watch)
 			continue;
 		if (part->damaged >= 0)
 			add(watch, "log_damaged", KB_NOTICE_ERROR, log_check_command(now, part),
-			    "%s/%" PRId32 " is damaged at offset %" PRId64 ", but takes records.",
+			    "%s/%" PRId32 " is corrupt at offset %" PRId64 ", but accepts records.",
 			    topic, part->index, part->damaged);
 		else
 			add(watch, "records_lost", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
@@ -386,7 +388,7 @@ static void check_flaws(struct kb_watch *watch)
 	}
 	if (flawed > NAMED_MAX)
 		add(watch, "log_damaged", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
-		    "%zu partitions in all are damaged or have lost records.", flawed);
+		    "%zu partitions in all are corrupt or have lost records.", flawed);
 }
 
 static void check_appends(struct kb_watch *watch)
@@ -494,13 +496,16 @@ static void check_membership(struct kb_watch *watch)
 
 	if (!cluster->daemon)
 		add(watch, "daemon_silent", KB_NOTICE_PROBLEM, kbroker("cluster start"),
-		    "The daemon of this node, kbrokerd, does not run: its broker cannot lead partitions.");
+		    "This node's daemon, kbrokerd, is not running: its broker cannot lead "
+		    "partitions.");
 	else if (cluster->state != KBROKER_CLUSTER_STATE_ACTIVE)
 		add(watch, "broker_down", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "This broker has no session with the controller: it cannot lead partitions.");
 	else if (cluster->controller_lost)
 		put(watch, -1, "no_controller", KB_NOTICE_PROBLEM, kbroker("cluster status"),
-		    "The daemon of this node finds no controller: the node is cut off, or most of the cluster's daemons are missing. If they are lost for good, see 'kbroker cluster rescue'.");
+		    "This node's daemon cannot reach a controller: the node is cut off, or most of "
+		    "the cluster's daemons are missing. If they are permanently lost, see 'kbroker "
+		    "cluster rescue'.");
 }
 
 static void check_peers(struct kb_watch *watch)
@@ -601,7 +606,7 @@ static void check_asides(struct kb_watch *watch)
 		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
 	if (now->strays)
 		add(watch, "stray_directories", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
-		    "%zu %s records of no known topic. %s %s", now->strays,
+		    "%zu %s records of an unknown topic. %s %s", now->strays,
 		    now->strays == 1 ? "directory has" : "directories have",
 		    now->cluster.member ?
 		    "'kbroker topic undelete --partition' copies them into a new topic." :
@@ -844,7 +849,7 @@ static void check_holds(struct kb_watch *watch)
 			check_hold(watch, &now->topics[i], &named);
 	if (named > NAMED_MAX)
 		add(watch, "retention_held", KB_NOTICE_WARNING, kbroker("group top"),
-		    "Groups hold topics for long in %zu more cases.",
+		    "Groups have held topics for a long time in %zu more cases.",
 		    named - NAMED_MAX);
 }
 
@@ -871,7 +876,8 @@ static void check_transactions(struct kb_watch *watch)
 		snprintf(more, sizeof(more), ", and others in %zu more partitions", late - 1);
 	place = kb_asprintf("partition describe %s %" PRId32, now->topics[oldest->topic].name, oldest->index);
 	add(watch, "transaction_open", KB_NOTICE_WARNING, kbroker("%s", place),
-	    "A transaction in %s/%" PRId32 " has been open for %s%s: readers wait for its end.",
+	    "A transaction in %s/%" PRId32 " has been open for %s%s: readers are waiting for it to "
+	    "end.",
 	    now->topics[oldest->topic].name, oldest->index,
 	    kb_human_span(now->at_ms - oldest->txn_ms, span), more);
 	free(place);
@@ -902,15 +908,16 @@ static void check_backups(struct kb_watch *watch)
 	if (watch->now.backups.damaged)
 		add(watch, "backup_unknown", KB_NOTICE_WARNING,
 		    kb_strdup("systemctl start kbroker-backup"),
-		    "%s is damaged, so the age of its backups is unknown until the next one.",
+		    "%s is corrupt, so the age of its backups is unknown until the next one.",
 		    watch->now.backups.damaged);
 	for (i = 0; i < watch->now.backups.lossy_count; i++) {
 		const struct kb_fresh_place *note = &watch->now.backups.lossy[i];
 
 		add(watch, "history_gap", KB_NOTICE_ERROR,
 		    kbroker_about("backup list %s --history", note->place, "backup --help"),
-		    "The history in %s has lost records. %s If the place is gone, remove %s.",
-		    note->place, "'kbroker backup acknowledge' accepts that.", note->path);
+		    "The history in %s has lost records. %s If the destination no longer exists, "
+		    "remove %s.",
+		    note->place, "'kbroker backup acknowledge' acknowledges the loss.", note->path);
 	}
 	for (i = 0; i < watch->now.backups.count; i++) {
 		const struct kb_fresh_place *place = &watch->now.backups.list[i];
@@ -928,7 +935,8 @@ static void check_backups(struct kb_watch *watch)
 		else
 			add(watch, "backup_overdue", KB_NOTICE_WARNING,
 			    kb_strdup("journalctl -e -u kbroker-backup"),
-			    "%s has got no whole backup for %s. If it is no longer in use, remove %s.", place->place,
+			    "%s has received no complete backup for %s. If it is no longer in use, "
+			    "remove %s.", place->place,
 			    kb_human_span(watch->now.at_ms - place->since_ms, span), place->path);
 	}
 }
@@ -945,11 +953,12 @@ static void check_mirror_link(struct kb_watch *watch, const struct kb_mirror_sta
 	kb_human_span(watch->now.at_ms > mirror->since_ms ? watch->now.at_ms - mirror->since_ms : 0, span);
 	if (mirror->state == KB_MIRROR_ENDED)
 		add(watch, "mirror_down", KB_NOTICE_ERROR, log,
-		    "Mirror %s has not run for %s. Start it, or forget it with 'kbroker mirror delete'.", mirror->name,
+		    "Mirror %s has not run for %s. Start it, or remove it with 'kbroker mirror "
+		    "delete'.", mirror->name,
 		    span);
 	else if (mirror->state == KB_MIRROR_STALLED)
 		add(watch, "mirror_down", KB_NOTICE_ERROR, log,
-		    "Mirror %s hangs: it has reported nothing for %s.", mirror->name,
+		    "Mirror %s is not responding: it has reported nothing for %s.", mirror->name,
 		    span);
 	else if (mirror->state == KB_MIRROR_DOWN)
 		add(watch, "mirror_disconnected", KB_NOTICE_WARNING, log,

@@ -34,7 +34,7 @@ static const struct trouble {
 	  "The service 'kbroker tier run' is not running",
 	  "Nothing is uploaded, and readers of old records wait. Start the service." },
 	{ KBROKER_REMOTE_STATE_FAILING, "tier_store_failing", KB_NOTICE_ERROR,
-	  "Requests to the remote storage fail",
+	  "Requests to the remote storage are failing",
 	  "New records stay on the disk, and readers of old ones may wait." },
 	{ KBROKER_REMOTE_STATE_NOT_OWNER, "tier_not_owner", KB_NOTICE_WARNING,
 	  "This broker does not own the remote storage",
@@ -113,8 +113,8 @@ static void check_losses(struct kb_watch *watch)
 	if (all.count > 1)
 		snprintf(more, sizeof(more), " %zu partitions have such losses.", all.count);
 	put(watch, "tier_records_lost", KB_NOTICE_ERROR, "tier verify",
-	    kb_asprintf("Offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32
-			" are missing or damaged in the remote storage.%s",
+	    kb_asprintf("Offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32 " are missing or "
+			"corrupt in the remote storage.%s",
 			all.first->remote.lost_start, all.first->remote.lost_end - 1,
 			now->topics[all.first->topic].name, all.first->index, more));
 }
@@ -178,7 +178,8 @@ static void check_backlog(struct kb_watch *watch)
 	name = name_of(now, all);
 	words = describe_words(now, all.first);
 	put(watch, "tier_backlog", bytes > now->disk.free ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
-	    words, kb_asprintf("%s of %s cannot leave the disk until uploaded, and %s has %s left.",
+	    words, kb_asprintf("%s of %s cannot be removed from the disk until uploaded, and %s "
+			       "has %s left.",
 			       kb_human_bytes(bytes, size), name, now->disk.device,
 			       kb_human_bytes(now->disk.free, left)));
 	free(words);

@@ -523,7 +523,7 @@ static const char *error_text(int err)
 	case EIO:
 		return "it is offline";
 	case ETIME:
-		return "the request has run out of time; choose fewer partitions";
+		return "the request timed out; choose fewer partitions";
 	case EINTR:
 	case ETIMEDOUT:
 		return "its leader does not respond";

@@ -17,7 +17,8 @@ static const struct kb_opt web_opts[] = {
 	{ "listen", 'l', "ADDRESS[:PORT]", "where to listen (default: 127.0.0.1:9308, this machine only)" },
 	{ "token-file", 0, "FILE", "file with the token, created if it does not exist (default: a new token)" },
 	{ "metrics", 0, "local|token|open",
-	  "who reads /metrics without the token: programs on this machine (default), nobody, everybody" },
+	  "who may read /metrics without the token: programs on this machine (default), nobody, "
+	  "everybody" },
 	{ 0 }
 };
 
@@ -88,7 +89,7 @@ static int cannot_listen(const char *text, int err)
 	const char *hint = NULL;
 
 	if (err == EADDRINUSE)
-		hint = "another program listens there: --listen 127.0.0.1:0 takes a free port";
+		hint = "another program listens there: --listen 127.0.0.1:0 picks a free port";
 	else if (err == EADDRNOTAVAIL)
 		hint = "'ip address' lists the addresses of this machine";
 	else if (err == EACCES)
@@ -208,7 +209,10 @@ static int cmd_web(int argc, char **argv)
 	page_of(&address, url, sizeof(url));
 	name_cookie(&access, url);
 	if (!access.loopback)
-		kb_warn("other machines can reach %s, and the connection is not encrypted", url);
+		kb_warn_hint("outside a private network, listen on loopback, and use ssh or a "
+			     "proxy with TLS",
+			     "other machines can reach %s, and the connection is not encrypted",
+			     url);
 	ret = say_start(&access, url, file);
 	if (ret != KB_OK) {
 		close(fd);

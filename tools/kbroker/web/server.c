@@ -25,7 +25,7 @@
 #include "web_files.h"
 
 #define LOG_IN_SERVED \
-	"log in with the token; 'kbroker-serve status' prints it, unless the start was given one\n"
+	"log in with the token; 'kbroker-serve status' prints it, unless you supplied your own\n"
 
 /* At once, and of one address; behind a proxy all have the same one */
 #define CONNECTIONS_MAX		256
@@ -294,7 +294,7 @@ static enum MHD_Result refuse_records(const struct request *req, int err)
 			      "the partition's leader does not respond\n");
 	case EBADMSG:
 		return refuse(req, MHD_HTTP_INTERNAL_SERVER_ERROR,
-			      "the records are damaged: 'kbroker log check' says more\n");
+			      "the records are corrupt: 'kbroker log check' shows details\n");
 	default:
 		return refuse(req, MHD_HTTP_INTERNAL_SERVER_ERROR,
 			      "the records cannot be read: 'kbroker consume' says why\n");
@@ -434,7 +434,7 @@ static enum MHD_Result log_in(const struct request *req)
 	char cookie[256];
 
 	if (!kb_web_has_token(access, &req->client))
-		return refuse(req, MHD_HTTP_UNAUTHORIZED, "this is not the token\n");
+		return refuse(req, MHD_HTTP_UNAUTHORIZED, "the token is incorrect\n");
 	response = lib->MHD_create_response_from_buffer(0, (void *)(uintptr_t)"", MHD_RESPMEM_PERSISTENT);
 	snprintf(cookie, sizeof(cookie), "%s=%s; Path=/; HttpOnly; SameSite=Strict", access->cookie, access->token);
 	if (response)
@@ -463,11 +463,12 @@ static enum MHD_Result answer(const struct request *req, const char *url, const 
 
 	if (!kb_web_host_allowed(req->server->access, &req->client))
 		return refuse(req, MHD_HTTP_MISDIRECTED_REQUEST,
-			      "this server answers to localhost, 127.0.0.1 and [::1] only: see --listen\n");
+			      "this server accepts only localhost, 127.0.0.1 and [::1] as host "
+			      "names: see --listen\n");
 	if (!strcmp(url, "/login"))
 		return strcmp(method, "POST") ? refuse(req, MHD_HTTP_METHOD_NOT_ALLOWED, "use POST\n") : log_in(req);
 	if (strcmp(method, "GET") && strcmp(method, "HEAD"))
-		return refuse(req, MHD_HTTP_METHOD_NOT_ALLOWED, "this server only shows things\n");
+		return refuse(req, MHD_HTTP_METHOD_NOT_ALLOWED, "this server is read-only\n");
 	if (!strcmp(url, "/metrics"))
 		return send_metrics(req);
 	for (i = 0; i < ARRAY_SIZE(kb_web_files); i++)

@@ -93,7 +93,8 @@ static bool begins(bool *state, bool now)
 /* A mistyped name of a group would repeat every job of the topic unnoticed. */
 static void tell_new(struct kb_health *health, const char *topic, int64_t waiting)
 {
-	const char *group = health->queues->group, *jobs = waiting == 1 ? "job waits" : "jobs wait";
+	const char *group = health->queues->group, *jobs = waiting == 1 ? "job is waiting" :
+		"jobs are waiting";
 
 	if (health->is_new)
 		kb_remark("created group %s; %" PRId64 " %s in topic %s", group, waiting, jobs, topic);
@@ -120,8 +121,9 @@ static void tell_stuck(struct kb_topic_health *told, const char *topic, const st
 	if (sum->stuck_count > 1)
 		snprintf(others, sizeof(others), " and %zu more", sum->stuck_count - 1);
 	if (problem && (!told->problem || strcmp(told->problem, problem)))
-		kb_warn("the queue is stuck in partition %s/%" PRId32 "%s: %s", topic, sum->stuck->partition, others,
-			problem);
+		kb_warn_hint("fix the cause; 'kbroker group describe' shows it for each partition",
+			     "the queue is stuck in partition %s/%" PRId32 "%s: %s", topic,
+			     sum->stuck->partition, others, problem);
 	else if (!problem && told->problem)
 		kb_remark("the queue of topic %s is no longer stuck", topic);
 	free(told->problem);
@@ -146,11 +148,13 @@ static void tell_retention(struct kb_topic_health *told, const char *topic, cons
 			kb_warn("the oldest job of topic %s is %s old, and retention deletes jobs after %s; add workers, or keep the jobs with 'kbroker topic alter %s --config %s'%s",
 				topic, has, limit, topic, config, kb_retention_shortcut(config));
 		if (kb_hold_names(retention->groups, group))
-			kb_remark("imported jobs stay longer: a hold also counts from their write");
+			kb_remark("imported jobs stay longer: a hold is also measured from when "
+				  "they were written");
 		free(config);
 	}
 	if (begins(&told->too_large, retention->bytes >= 0 && sum->bytes > retention->bytes / 2))
-		kb_warn("%s of jobs wait in a partition of topic %s, and retention deletes jobs beyond %s; add workers, or raise retention.bytes",
+		kb_warn("%s of jobs are waiting in a partition of topic %s, and retention deletes "
+			"jobs beyond %s; add workers, or raise retention.bytes",
 			kb_human_bytes((uint64_t)sum->bytes, has), topic,
 			kb_human_bytes((uint64_t)retention->bytes, limit));
 }
@@ -162,8 +166,8 @@ static void tell_topic(struct kb_health *health, const struct kb_look *look, int
 	const struct summary sum = summarize(look, topic);
 
 	told->blocked = look->paused && sum.unfinished ? "is paused" : sum.stuck_unfinished ? "is stuck" :
-			sum.withheld ? "waits for a broker that is stopping" :
-			sum.in_transaction ? "waits for an open transaction" : NULL;
+			sum.withheld ? "is waiting for a broker that is stopping" :
+			sum.in_transaction ? "is waiting for an open transaction" : NULL;
 	told->available = sum.available;
 	if (!sum.partitions)
 		return;

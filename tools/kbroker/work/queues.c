@@ -52,7 +52,8 @@ static int check_topic(struct kb_work_queue *queue, const char *root)
 	free(path);
 	queue->restoring = !err && kb_work_is_restoring(queue->dev.topic, told);
 	if (queue->restoring && !told)
-		kb_warn("waiting for topic %s: its restore is unfinished", queue->dev.topic);
+		kb_warn_hint("if 'kbroker restore' was interrupted, run it again",
+			     "waiting for topic %s: its restore is unfinished", queue->dev.topic);
 	return queue->restoring ? EAGAIN : err;
 }
 
@@ -173,7 +174,7 @@ int kb_work_queues_check(const struct kb_work_queues *queues)
 
 	for (i = 0; i < queues->count; i++) {
 		if (queues->list[i].restoring)
-			return kb_fail(EAGAIN, "if 'kbroker restore' has ended, run it again",
+			return kb_fail(EAGAIN, "if 'kbroker restore' has exited, run it again",
 				       "the restore of topic %s is unfinished", queues->list[i].dev.topic);
 		if (!queues->list[i].worker)
 			return kb_topic_ended(&queues->list[i].dev);

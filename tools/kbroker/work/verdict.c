@@ -99,7 +99,8 @@ static int put_off(const struct kb_verdict *verdict, const struct kb_delivery *j
 
 	if (counts)
 		err = kbroker_worker_ack(worker, &job->message, KBROKER_ACK_RELEASE, verdict->delay_ms);
-	snprintf(fate, sizeof(fate), "the job is put off for %s%s", kb_human_span(verdict->delay_ms, span),
+	snprintf(fate, sizeof(fate), "the job is delayed for %s%s",
+		 kb_human_span(verdict->delay_ms, span),
 		 counts ? ", but the attempt counts until the module and its cluster are upgraded" : "");
 	if (!err)
 		tell(verdict, job, counts, fate);
@@ -130,9 +131,10 @@ static int answer(const struct kb_verdict *verdict, const struct kb_delivery *jo
 void kb_verdict_lost(const struct kb_verdict *verdict, const struct kb_delivery *job, int err)
 {
 	if (err == -ENODEV)
-		tell(verdict, job, true, "the job had gone back to the queue, since its broker stopped or changed");
+		tell(verdict, job, true,
+		     "the job had returned to the queue, since its broker stopped or changed");
 	else
-		tell(verdict, job, true, "the job had gone back to the queue, or was cancelled");
+		tell(verdict, job, true, "the job had returned to the queue, or was cancelled");
 }
 
 void kb_verdict_give(const struct kb_verdict *verdict, const struct kb_delivery *job, struct kbroker_worker *worker,

@@ -154,7 +154,7 @@ class Listing {
     const time = this.answer.from_ms;
     return `${plural(this.lines.length, "record")}, ${this.newestFirst ? "newest" : "oldest"} ` +
       `first${time === undefined ? "" : `, start at ${dateTime(time)}`}.` +
-      (this.skips && this.follows ? " More arrive than fit on a page." : "");
+      (this.skips && this.follows ? " Records arrive faster than the page can show them." : "");
   }
 
   warnings() {

@@ -180,7 +180,7 @@ function recordLine(topic, record, opened) {
       body.replaceChildren(...wholeRecord(topic, await ask("/record", query)));
       loaded = true;
     } catch (error) {
-      body.replaceChildren(node("p", "message", `Cannot show it: ${whyFailed(error)}.`));
+      body.replaceChildren(node("p", "message", `Cannot show the record: ${whyFailed(error)}.`));
     }
   });
   details.append(line, body);

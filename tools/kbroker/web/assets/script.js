@@ -353,7 +353,7 @@ function drawFigures(state, complete) {
   setText(figures.out.note, complete ? `by ${plural(groups.length, "group")}` : "");
   drawLine(figures.out.svg, state.history, moment => moment.consumed_per_second);
   setText(figures.lag.number, count(state.totals ? state.totals.lag_records : complete ? lag : null));
-  setText(figures.lag.note, !complete ? "" : oldest ? `oldest waits for ${span(oldest)}` :
+  setText(figures.lag.note, !complete ? "" : oldest ? `oldest has waited ${span(oldest)}` :
     groups.some(group => group.unknown_partitions) ? "not known for all partitions" : lag ? "" : "all caught up");
   drawLine(figures.lag.svg, state.history, moment => moment.lag_records);
   const known = disk && disk.size_bytes !== null;
@@ -411,7 +411,7 @@ function part(name, list, found, empty) {
   let note = section.querySelector(".empty");
   if (!note) section.append(note = node("p", "empty"));
   note.hidden = Boolean(list.length);
-  setText(note, $("find").value ? "None has this in its name." : empty);
+  setText(note, $("find").value ? "No name contains this text." : empty);
 }
 
 function drawOverview(state, find) {
@@ -495,7 +495,7 @@ function drawTopic(topic) {
   setText($("topic-times"), [["Produce", topic.produce_p50_ms, topic.produce_p99_ms], ["Fetch", topic.fetch_p50_ms, topic.fetch_p99_ms]]
     .filter(([, half]) => half !== null)
     .map(([name, half, most]) => `${name}: half within ${within(half)}, 99 % within ${within(most)}`).join(" · "));
-  setText($("partitions-shown"), chosen(topic.partitions_list.length, topic.partitions, "those with trouble first"));
+  setText($("partitions-shown"), chosen(topic.partitions_list.length, topic.partitions, "those with problems first"));
   drawStrip(topic.partitions_list);
   tables.partitions.show(topic.partitions_list);
 }
@@ -647,9 +647,9 @@ async function logIn(token) {
   try {
     const response = await fetch("/login", { method: "POST", headers: { Authorization: `Bearer ${token}` } });
     if (response.ok) update();
-    else showLogin(response.status === 401 ? "This is not the token." : await response.text());
+    else showLogin(response.status === 401 ? "The token is incorrect." : await response.text());
   } catch {
-    showLogin("There is no answer, or the token has characters that none has.");
+    showLogin("The server does not respond, or the token contains invalid characters.");
   }
 }
 
@@ -670,7 +670,7 @@ $("find").addEventListener("input", () => {
 addEventListener("hashchange", () => {
   const now = route();
   scrollTo(0, 0);
-  // Another view of the same topic opens at once. Leaving the topic ends its search.
+  // Another view of the same topic opens immediately. Leaving the topic ends its search.
   if (now.view === "topic" && now.name === listing?.topic) return openListing(now);
   listing = null;
   start();
