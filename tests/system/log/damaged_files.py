@@ -109,7 +109,7 @@ def segments():
     say("t/0 has lost records at offset 1" in kbroker("top", "--json"), "top names the loss")
     with damage("the active segment", "t-0: found corruption at offset 3; the partition stays online"):
         replace(TOP / f"t-0/{3:020}.log", b"xx", b"xy")
-    say("t/0 is damaged at offset 3" in kbroker("top", "--json"), "top names the damage")
+    say("t/0 is corrupt at offset 3" in kbroker("top", "--json"), "top names the damage")
     with damage("a middle segment", "t-0: found corruption at offset 2"):
         remove(f"t-0/{2:020}.log")
     with damage("a segment of a compacted topic", "c-0: found corruption at offset 2"):
@@ -194,7 +194,7 @@ def metadata():
         shutil.copy(GOOD / METADATA.relative_to(TOP), METADATA)
         (TOP / "young-0/partition.metadata").write_bytes(b"")
         said = subprocess.getoutput(f"kbroker broker start --dir {DIR}")
-        say("young-0-stray has records of no known topic" in said, "the start names it", said)
+        say("young-0-stray has records of an unknown topic" in said, "the start names it", said)
         kbroker("broker", "stop")
         kbroker("repair", "--dir", DIR, "--yes")
     equal("a repair brings it back", count("young"), 1)
