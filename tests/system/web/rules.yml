@@ -31,7 +31,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: "2", probe: disk}
             exp_annotations:
-              summary: The disk probe finds node 2 sick
+              summary: The disk probe finds node 2 unhealthy
               description: kbroker cluster status and kbroker_probe_failing have the probe's error.
   - name: tokens
     interval: 1m

@@ -10,14 +10,14 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not respond"
-          description: "The machine is down, or kbroker web does not run there, or its token is another one."
+          description: "The machine is down, kbroker web is not running there, or it has a different token."
       - alert: KbrokerDown
         expr: kbroker_up == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "The broker of {{ $labels.instance }} does not run"
+          summary: "The broker of {{ $labels.instance }} is not running"
           description: "Start it: kbroker broker start, or kbroker cluster start on a node of a cluster."
       - alert: KbrokerPartitionsWithoutLeader
         expr: max by (job) (kbroker_leaderless_partitions) > 0
@@ -25,7 +25,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions have no leader: nobody can write to them"
+          summary: "{{ $value }} partitions have no leader, and are unavailable"
           description: "kbroker cluster status shows which brokers are missing. Start them."
       - alert: KbrokerNoController
         expr: max by (job) (kbroker_controller_known) == 0
@@ -41,7 +41,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} of the daemons that vote are silent or lag behind"
+          summary: "{{ $value }} voters do not respond or are lagging"
           description: "kbroker cluster status names them, and says how many more may fail."
       - alert: KbrokerNodeSick
         expr: max by (job, node, probe) (kbroker_probe_failing)
@@ -49,7 +49,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The {{ $labels.probe }} probe finds node {{ $labels.node }} sick"
+          summary: "The {{ $labels.probe }} probe finds node {{ $labels.node }} unhealthy"
           description: "kbroker cluster status and kbroker_probe_failing have the probe's error."
       - alert: KbrokerClusterProblems
         expr: max by (job) (kbroker_cluster_problems) > 0
@@ -58,7 +58,7 @@ groups:
           severity: warning
         annotations:
           summary: "The cluster has {{ $value }} problems"
-          description: "kbroker cluster status names them, and says what to do."
+          description: "kbroker cluster status lists them with their remedies."
       - alert: KbrokerNeedsAttention
         expr: kbroker_attention{level="error"} > 0
         for: 15m
@@ -66,7 +66,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} shows {{ $value }} errors"
-          description: "kbroker top names them, with the command that says more."
+          description: "kbroker top names them, and suggests a command."
       - alert: KbrokerCertificateExpiring
         expr: >-
           max by (job, node, text)
@@ -127,14 +127,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} replicas of {{ $labels.instance }} are offline or damaged"
-          description: "kbroker top names them, with the command that says more."
+          summary: "{{ $value }} replicas of {{ $labels.instance }} are offline or corrupt"
+          description: "kbroker top names them, and suggests a command."
       - alert: KbrokerSyncFailed
         expr: increase(kbroker_sync_errors_total[15m]) > 0
         labels:
           severity: critical
         annotations:
-          summary: "The disk of {{ $labels.instance }} fails"
+          summary: "The disk of {{ $labels.instance }} is failing"
           description: "A sync of the disk has failed. See journalctl -k."
       - alert: KbrokerUnderReplicated
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
@@ -153,7 +153,7 @@ groups:
           severity: warning
         annotations:
           summary: "Producers of {{ $labels.instance }} wait {{ $value | humanizeDuration }} for acknowledgements"
-          description: "The disk is slow, or in a cluster a replica. kbroker top shows syncs and replicas."
+          description: "The disk or a replica is slow. kbroker top shows syncs and replicas."
       - alert: KbrokerDiskFillsUp
         expr: >-
           kbroker_disk_free_bytes / kbroker_disk_size_bytes < 0.1
@@ -162,7 +162,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.device }} of {{ $labels.instance }} fills up"
+          summary: "{{ $labels.device }} of {{ $labels.instance }} is filling up"
           description: "Lower retention.ms or retention.bytes of the largest topics, which kbroker top shows."
       - alert: KbrokerTierStopped
         expr: >-
@@ -195,7 +195,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The remote storage of {{ $labels.instance }} has missing or damaged records"
+          summary: "The remote storage of {{ $labels.instance }} has missing or corrupt records"
           description: "kbroker tier verify names their offsets."
       - alert: KbrokerPipeFailed
         expr: max by (job, instance) (kbroker_findings{kind="pipe_failed"})
@@ -217,7 +217,7 @@ groups:
           severity: warning
         annotations:
           summary: "A transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
-          description: "Readers wait for its end. See kbroker partition describe."
+          description: "It blocks read_committed consumers. See kbroker partition describe."
       - alert: KbrokerGroupBehind
         expr: >-
           max by (job, consumergroup, topic)
@@ -235,7 +235,7 @@ groups:
           severity: critical
         annotations:
           summary: "Queue {{ $labels.group }} is stuck in topic {{ $labels.topic }}"
-          description: "kbroker group describe says why."
+          description: "kbroker group describe shows the reason."
       - alert: KbrokerQueueLosesJobs
         expr: sum by (job, group, topic) (increase(kbroker_queue_lost_total[15m])) > 0
         labels:
@@ -250,7 +250,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Queue {{ $labels.group }} has given up jobs of topic {{ $labels.topic }}"
+          summary: "Queue {{ $labels.group }} has failed jobs in topic {{ $labels.topic }}"
           description: "kbroker group describe names the topic of the dead letters, and kbroker group redrive retries them."
       - alert: KbrokerQueueBehind
         expr: max by (job, group, topic) (kbroker_queue_behind_seconds) > 600
@@ -266,24 +266,24 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.place }} has got no whole backup from {{ $labels.instance }} for too long"
-          description: "journalctl -u kbroker-backup says why."
+          summary: "{{ $labels.place }} has received no complete backup from {{ $labels.instance }} for too long"
+          description: "journalctl -u kbroker-backup shows the reason."
       - alert: KbrokerMirrorNotRunning
         expr: kbroker_mirror_running == 0
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} does not run"
-          description: "Start its service, or forget it with kbroker mirror delete."
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} is not running"
+          description: "Start its service, or remove it with kbroker mirror delete."
       - alert: KbrokerMirrorLinkDown
         expr: kbroker_mirror_link_up == 0 and kbroker_mirror_running == 1
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} does not reach its other side"
-          description: "kbroker mirror list says why."
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} cannot reach the other cluster"
+          description: "kbroker mirror list shows the reason."
       - alert: KbrokerMirrorStopped
         expr: max by (job, instance, mirror, topic) (kbroker_mirror_stopped) > 0
         for: 5m
@@ -291,7 +291,7 @@ groups:
           severity: critical
         annotations:
           summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has stopped partitions of topic {{ $labels.topic }}"
-          description: "kbroker mirror list says why."
+          description: "kbroker mirror list shows the reason."
       - alert: KbrokerMirrorBehind
         expr: max by (job, instance, mirror, topic) (kbroker_mirror_lag_seconds) > 600
         for: 10m
@@ -313,4 +313,4 @@ groups:
           severity: critical
         annotations:
           summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has lost records of topic {{ $labels.topic }}"
-          description: "They were removed before it had copied them. Its log has their offsets."
+          description: "They were deleted before the mirror copied them. Its log has their offsets."
