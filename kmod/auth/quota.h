@@ -28,6 +28,8 @@ struct kbr_quota_account;
 /**
  * struct kbr_quotas - the quotas of a broker
  * @cgroups: the rules for cgroups, with their usage; they have their own lock
+ * @throttles: per enum kbr_quota_kind, how often a client was throttled
+ * @throttle_ms: per enum kbr_quota_kind, the sum of those delays
  * @lock: guards all that follows
  * @rules: the configured limits, struct kbr_quota_rule, sorted by the name of their entity (user, client id or address)
  * @count: number of @rules for Kafka clients (READ_ONCE)
@@ -38,6 +40,8 @@ struct kbr_quota_account;
  */
 struct kbr_quotas {
 	struct kbr_cgroup_quotas cgroups;
+	atomic64_t throttles[KBR_QUOTA_KINDS];
+	atomic64_t throttle_ms[KBR_QUOTA_KINDS];
 	struct mutex lock;
 	struct rb_root rules;
 	unsigned int count;
@@ -68,6 +72,13 @@ void kbr_quotas_free(struct kbr_broker *broker);
 static inline bool kbr_quotas_used(const struct kbr_broker *broker)
 {
 	return READ_ONCE(broker->quotas->count);
+}
+
+/** kbr_quotas_count() - add a delay of @ms to the statistics of throttling; any context */
+static inline void kbr_quotas_count(struct kbr_quotas *quotas, enum kbr_quota_kind kind, s64 ms)
+{
+	atomic64_inc(&quotas->throttles[kind]);
+	atomic64_add(ms, &quotas->throttle_ms[kind]);
 }
 
 /**

@@ -58,6 +58,8 @@ u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t byte
 	struct kbr_topic *topic = kbr_open_topic(open);
 	u32 ms = kbr_cgroup_quota_charge(&topic->broker->quotas->cgroups, &open->cgroup, kind, bytes);
 
+	if (ms && bytes)
+		kbr_quotas_count(topic->broker->quotas, kind, ms);
 	return kbr_topic_gone(topic) ? 0 : ms;
 }
 

@@ -9,6 +9,7 @@
 #include <linux/string.h>
 #include <linux/kbroker.h>
 
+#include "auth/quota.h"
 #include "base/base64.h"
 #include "base/version.h"
 #include "broker/cluster.h"
@@ -100,6 +101,25 @@ static int kbr_nl_broker_fill_shortages(struct sk_buff *skb, struct kbr_broker *
 	return 0;
 }
 
+static int kbr_nl_broker_fill_throttles(struct sk_buff *skb, struct kbr_quotas *quotas)
+{
+	enum kbr_quota_kind kind;
+	struct nlattr *nest;
+
+	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++) {
+		nest = nla_nest_start(skb, KBROKER_A_BROKER_THROTTLE);
+		if (!nest ||
+		    nla_put_string(skb, KBROKER_A_THROTTLE_QUOTA, kbr_quota_kind_name(kind)) ||
+		    kbr_nl_put_u64(skb, KBROKER_A_THROTTLE_COUNT,
+				   atomic64_read(&quotas->throttles[kind])) ||
+		    kbr_nl_put_u64(skb, KBROKER_A_THROTTLE_TOTAL_MS,
+				   atomic64_read(&quotas->throttle_ms[kind])))
+			return -EMSGSIZE;
+		nla_nest_end(skb, nest);
+	}
+	return 0;
+}
+
 /** kbr_nl_broker_fill() - attributes of a struct kbr_broker; sleeps for its topics_sem */
 int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 {
@@ -126,6 +146,7 @@ int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 			return -EMSGSIZE;
 	}
 	if (kbr_nl_broker_fill_syncs(skb, broker) || kbr_nl_broker_fill_shortages(skb, broker) ||
+	    kbr_nl_broker_fill_throttles(skb, broker->quotas) ||
 	    kbr_nl_broker_fill_device(skb, broker, KBROKER_A_BROKER_DEVICE, KBROKER_A_BROKER_FS_TYPE))
 		return -EMSGSIZE;
 

@@ -21,14 +21,17 @@
 
 /* ---- waiting ---- */
 
-static void kbr_conn_mute(struct kbr_conn *conn, u32 ms)
+static void kbr_conn_mute(struct kbr_conn *conn, enum kbr_quota_kind kind, u32 ms)
 {
-	ktime_t until = ktime_add_ms(ktime_get(), ms);
+	struct kbr_quotas *quotas = conn->server->broker->quotas;
+	ktime_t now = ktime_get(), until = ktime_add_ms(now, ms);
 
 	if (!ms || !ktime_after(until, conn->muted_until))
 		return;
+	/* Of a delay that extends an earlier one, only the extension counts. */
+	kbr_quotas_count(quotas, kind, ktime_ms_delta(until, max(now, conn->muted_until)));
 	conn->muted_until = until;
-	conn->muted_by = READ_ONCE(conn->server->broker->quotas->generation);
+	conn->muted_by = READ_ONCE(quotas->generation);
 }
 
 bool kbr_conn_is_muted(const struct kbr_conn *conn)
@@ -88,7 +91,7 @@ void kbr_conn_charge_start(struct kbr_conn *conn)
 		return;
 	/* Delay the close, or the client would reconnect immediately. */
 	set_bit(KBR_CONN_EARLY, &conn->flags);
-	kbr_conn_mute(conn, min(ms, KBR_QUOTA_WAIT_MS));
+	kbr_conn_mute(conn, KBR_QUOTA_CONNECT, min(ms, KBR_QUOTA_WAIT_MS));
 }
 
 /* ---- requests ---- */
@@ -187,7 +190,7 @@ static u32 kbr_request_pay_mutation(struct kbr_request *req, u32 partitions)
 		return 0;
 	ms = kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, partitions);
 	if (req->header.key != KBR_API_METADATA)
-		kbr_conn_mute(req->conn, ms);
+		kbr_conn_mute(req->conn, KBR_QUOTA_MUTATE, ms);
 	return ms;
 }
 
@@ -222,25 +225,28 @@ void kbr_request_charge_frame(struct kbr_request *req)
 
 	if ((conn->quotas.account[KBR_QUOTA_PRODUCE] || conn->unix_client) &&
 	    req->header.key == KBR_API_PRODUCE && kbr_request_is_charged(req))
-		kbr_conn_mute(conn, kbr_conn_charge_bytes(conn, KBR_QUOTA_PRODUCE, req->frame_len));
+		kbr_conn_mute(conn, KBR_QUOTA_PRODUCE,
+			      kbr_conn_charge_bytes(conn, KBR_QUOTA_PRODUCE, req->frame_len));
 }
 
 void kbr_request_charge(struct kbr_request *req, bool answered)
 {
 	struct kbr_conn *conn = req->conn;
 	s64 left;
+	u32 ms;
 
 	if ((!conn->quotas.generation && !conn->muted_until && !conn->unix_client) ||
 	    !kbr_request_is_charged(req))
 		return;
-	kbr_conn_mute(conn, min(kbr_quota_charge(&conn->quotas, KBR_QUOTA_REQUEST, req->worked),
-				KBR_QUOTA_WAIT_MS));
+	ms = kbr_quota_charge(&conn->quotas, KBR_QUOTA_REQUEST, req->worked);
+	kbr_conn_mute(conn, KBR_QUOTA_REQUEST, min(ms, KBR_QUOTA_WAIT_MS));
 	req->worked = 0;
 	if (!answered)
 		return;
 	if (req->header.key == KBR_API_FETCH || req->header.key == KBR_API_SHARE_FETCH)
-		kbr_conn_mute(conn, kbr_conn_charge_bytes(conn, KBR_QUOTA_FETCH,
-							  req->reply.len + req->slices_bytes));
+		kbr_conn_mute(conn, KBR_QUOTA_FETCH,
+			      kbr_conn_charge_bytes(conn, KBR_QUOTA_FETCH,
+						    req->reply.len + req->slices_bytes));
 	if (!kbr_conn_is_muted(conn))
 		return;
 	left = ktime_ms_delta(conn->muted_until, ktime_get()) + 1;

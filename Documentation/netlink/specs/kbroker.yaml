@@ -936,6 +936,26 @@ attribute-sets:
         byte-order: big-endian
         doc: Milliseconds since a client last reached the limit, or its own share of it.
   -
+    name: throttle
+    doc: The throttling by all quotas of one kind since the broker started.
+    attributes:
+      -
+        name: quota
+        type: string
+        doc: Kafka's name for the kind of quota, such as producer_byte_rate.
+      -
+        name: count
+        type: u64
+        byte-order: big-endian
+        doc: Number of times that a connection or a caller of a device was throttled.
+      -
+        name: total-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Sum of the delays in milliseconds. Each counts in full when it begins,
+          even if the connection closes or the quota changes before it ends.
+  -
     name: broker
     doc: A broker.
     attributes:
@@ -1147,6 +1167,12 @@ attribute-sets:
         nested-attributes: shortage
         multi-attr: true
         doc: A limit that was reached since the broker's startup.
+      -
+        name: throttle
+        type: nest
+        nested-attributes: throttle
+        multi-attr: true
+        doc: The throttling by one kind of quota. A reply has all kinds.
   -
     name: broker-record
     subset-of: broker
@@ -4338,6 +4364,7 @@ operations:
             - sync-age-ms
             - frozen
             - shortage
+            - throttle
             - default
       dump:
         pre: kbroker-nl-dump-start
@@ -4589,6 +4616,7 @@ operations:
           - sync-age-ms
           - frozen
           - shortage
+          - throttle
     -
       name: topic-ntf
       doc: A topic was created, changed or deleted.
