@@ -91,6 +91,10 @@ def rates():
             took = time.monotonic() - began
         # 200,000 bytes at once; the last call begins when 40,000 more are paid for
         say(1.99 < took < at_most(9), f"Q1, Q3: {kind} 20000 lets 250,000 bytes pass after two seconds", f"{took} s")
+        throttles = json.loads(kbroker("top", "--json"))["broker"]["throttles"]
+        count, ms = throttles[kind[2:].replace("-", "_")].values()
+        say(0 < count <= 5 and count <= ms <= count * 501,
+            "the calls beyond the quota count as throttled, half a second each", f"{count} {ms}")
         os.close(fd)
 
 

@@ -10,6 +10,7 @@ import time
 from clock_lib import at_most
 from device_lib import DIR, batch, crc32c, kbroker, run, topic
 from listener_client import Connection, array, string
+from monitor_lib import Monitor
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -76,6 +77,42 @@ def commands():
                        (("remove", "--user", "x"), "no such quota")):
         status, out = outcome(*argv)
         say(status and text in out, f"{' '.join(argv)}: {text}", out)
+
+
+def throttles():
+    return json.loads(kbroker("top", "--json"))["broker"]["throttles"]
+
+
+def metrics():
+    def counted(name):
+        return {labels["quota"]: value for labels, value in monitor.series(f"kbroker_quota_{name}")}
+
+    nothing = dict.fromkeys(("producer_byte_rate", "consumer_byte_rate", "request_percentage",
+                             "connection_creation_rate", "controller_mutation_rate"), 0)
+    quota("set", "--client-id", "counted", "--producer-byte-rate", "1000")
+    with Monitor() as monitor:
+        client = Client("counted")
+        client.produce_throttled(batch())
+        equal("a producer within its quota raises no metric",
+              (counted("throttled_total"), counted("throttle_seconds_total")), (nothing, nothing))
+        ms = client.produce_throttled()
+        comes_true(lambda: counted("throttled_total") != nothing)
+        equal("a throttled one counts once, for its kind of quota",
+              counted("throttled_total"), nothing | {"producer_byte_rate": 1})
+        seconds = counted("throttle_seconds_total")["producer_byte_rate"]
+        say(89 < seconds < 91 and ms <= seconds * 1000 + 2, "with its delay", f"{seconds} {ms}")
+    equal("the JSON has the same figures", throttles()["producer_byte_rate"],
+          {"count": 1, "total_ms": round(seconds * 1000)})
+    quota("remove", "--client-id", "counted")
+
+
+def other_kinds():
+    quota("set", "--client-id", "busy", "--request-percentage", "0.001")
+    client = Client("busy")
+    wait_for(lambda: client.produce_throttled())
+    quota("remove", "--client-id", "busy")
+    equal("each kind of quota has counted its throttling",
+          [kind for kind, each in throttles().items() if not all(each.values())], [])
 
 
 def limits():
@@ -280,11 +317,13 @@ def main():
     topic("t")
     kbroker("listener", "add", f"{HOST}:{PORT}")
     commands()
+    metrics()
     limits()
     evasions()
     gone()
     connections()
     mutations()
+    other_kinds()
     restart()
     stored()
     too_many()

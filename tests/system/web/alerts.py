@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
+from pathlib import Path
 
 from cluster_nodes import ROOT, run
 from cluster_tls_lib import cluster_command
@@ -17,6 +18,7 @@ from sickness import Patient
 from tap import equal, say, skip_all
 from waits import comes_true, wait_for
 
+TOP = Path(__file__).resolve().parents[3]
 # Only trouble gives these a sample: see sick_disk() below, and cluster_expiry.py.
 OF_TROUBLE = {"kbroker_probe_failing", "kbroker_certificate_finding"}
 
@@ -46,6 +48,16 @@ def make_work(node, stack):
     writer.write(b"three\n")
 
 
+def unlisted_labels(monitor):
+    page = (TOP / "Documentation/reference/metrics.rst").read_text(encoding="utf-8")
+    listed = dict(re.findall(r"\* - ``(\w+)``\n +- ?(.*)", page))
+    text = re.sub(r'"(?:\\.|[^"\n])*"', "", monitor.get("/metrics"))
+    return {(name, label)
+            for name, labels in re.findall(r"^(\w+?)(?:_bucket|_sum|_count)?\{(.*)\}", text, re.M)
+            for label in re.findall(r"\w+", labels)
+            if label not in ("le", *listed[name].split(", "))}
+
+
 def every_rule(node, monitor):
     def missing():
         return needed - set(re.findall(r"^\w+", monitor.get("/metrics"), re.M))
@@ -56,6 +68,7 @@ def every_rule(node, monitor):
         make_work(node, stack)
         say(comes_true(lambda: missing() == OF_TROUBLE), "each rule's metrics have samples",
             str(missing()))
+        equal("the manual has the labels of each sample", unlisted_labels(monitor), set())
 
 
 def no_other_rights(node, monitor):

@@ -13,21 +13,17 @@
 #define LEAVING_STEP_MS	20
 
 const struct kb_queue_count kb_queue_counts[] = {
-	{ KBROKER_A_QUEUE_WAITING, "waiting", "kbroker_queue_waiting_jobs", "Jobs that wait for a worker." },
-	{ KBROKER_A_QUEUE_WORKING, "working", "kbroker_queue_working_jobs", "Jobs that are being worked on." },
-	{ KBROKER_A_QUEUE_DELAYED, "delayed", "kbroker_queue_delayed_jobs", "Jobs that wait for a time or retry." },
-	{ KBROKER_A_QUEUE_BLOCKED, "blocked", "kbroker_queue_blocked_jobs",
-	  "Waiting jobs that are blocked by an earlier job with their key." },
-	{ KBROKER_A_QUEUE_FAILED, "failed", "kbroker_queue_failed_jobs", "Jobs whose dead letter is not written yet." },
-	{ KBROKER_A_QUEUE_ACCEPTED, "accepted", "kbroker_queue_accepted_total",
-	  "Jobs that were completed." },
-	{ KBROKER_A_QUEUE_RETRIES, "retries", "kbroker_queue_retries_total",
-	  "Redeliveries of jobs." },
-	{ KBROKER_A_QUEUE_DEAD, "dead_letters", "kbroker_queue_dead_letters_total", "Dead letters that were written." },
-	{ KBROKER_A_QUEUE_DROPPED, "dropped", "kbroker_queue_dropped_total",
-	  "Jobs dropped without a dead letter." },
-	{ KBROKER_A_QUEUE_REDRIVEN, "redriven", "kbroker_queue_redriven_total", "Finished jobs that were redriven." },
-	{ KBROKER_A_QUEUE_LOST, "lost", "kbroker_queue_lost_total", "Unfinished jobs that retention removed." },
+	{ KBROKER_A_QUEUE_WAITING, "waiting", "kbroker_queue_waiting_jobs" },
+	{ KBROKER_A_QUEUE_WORKING, "working", "kbroker_queue_working_jobs" },
+	{ KBROKER_A_QUEUE_DELAYED, "delayed", "kbroker_queue_delayed_jobs" },
+	{ KBROKER_A_QUEUE_BLOCKED, "blocked", "kbroker_queue_blocked_jobs" },
+	{ KBROKER_A_QUEUE_FAILED, "failed", "kbroker_queue_failed_jobs" },
+	{ KBROKER_A_QUEUE_ACCEPTED, "accepted", "kbroker_queue_accepted_total" },
+	{ KBROKER_A_QUEUE_RETRIES, "retries", "kbroker_queue_retries_total" },
+	{ KBROKER_A_QUEUE_DEAD, "dead_letters", "kbroker_queue_dead_letters_total" },
+	{ KBROKER_A_QUEUE_DROPPED, "dropped", "kbroker_queue_dropped_total" },
+	{ KBROKER_A_QUEUE_REDRIVEN, "redriven", "kbroker_queue_redriven_total" },
+	{ KBROKER_A_QUEUE_LOST, "lost", "kbroker_queue_lost_total" },
 	{ 0 }
 };
 

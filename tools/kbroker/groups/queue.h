@@ -70,13 +70,11 @@ struct kb_job_name {
  * @type: KBROKER_A_QUEUE_*
  * @key: its name in JSON
  * @metric: its name for Prometheus
- * @help: its description there
  */
 struct kb_queue_count {
 	int type;
 	const char *key;
 	const char *metric;
-	const char *help;
 };
 
 /* The array ends with an entry without @key. */

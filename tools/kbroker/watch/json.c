@@ -69,6 +69,14 @@ static void broker_json(struct kb_json *js, const struct kb_snap *now)
 	kb_json_u64(js, "sync_errors", broker->sync_errors);
 	rate_json(js, "syncs_per_second", broker->sync_rate);
 	rate_json(js, "sync_ms", broker->sync_ms);
+	kb_json_object(js, "throttles");
+	for (size_t i = 0; i < broker->throttles_count; i++) {
+		kb_json_object(js, broker->throttles[i].quota);
+		kb_json_u64(js, "count", broker->throttles[i].count);
+		kb_json_u64(js, "total_ms", broker->throttles[i].ms);
+		kb_json_object_end(js);
+	}
+	kb_json_object_end(js);
 	kb_json_object_end(js);
 }
 

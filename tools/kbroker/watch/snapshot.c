@@ -54,6 +54,25 @@ static void take_shortages(struct kb_snap_broker *broker, const struct kb_nl_msg
 	}
 }
 
+static void take_throttles(struct kb_snap_broker *broker, const struct kb_nl_msg *msg)
+{
+	struct nlattr *attr, *in[KBROKER_A_THROTTLE_MAX + 1];
+	struct kb_snap_throttle *one;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_BROKER_THROTTLE)
+			continue;
+		kb_attrs_parse(in, KBROKER_A_THROTTLE_MAX, attr);
+		broker->throttles = grow(broker->throttles, broker->throttles_count, sizeof(*one));
+		one = &broker->throttles[broker->throttles_count++];
+		snprintf(one->quota, sizeof(one->quota), "%s",
+			 kb_attr_text(in[KBROKER_A_THROTTLE_QUOTA]));
+		one->count = kb_attr_u64(in[KBROKER_A_THROTTLE_COUNT]);
+		one->ms = kb_attr_u64(in[KBROKER_A_THROTTLE_TOTAL_MS]);
+	}
+}
+
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_snap *snap = arg;
@@ -78,6 +97,7 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 		.sync_rate = KB_NO_RATE, .sync_ms = KB_NO_RATE,
 	};
 	take_shortages(broker, msg);
+	take_throttles(broker, msg);
 	kb_snap_disk(&snap->disk, kb_attr_text(msg->attrs[KBROKER_A_BROKER_DEVICE]),
 		     kb_attr_text(msg->attrs[KBROKER_A_BROKER_FS_TYPE]), broker->dir);
 }
@@ -680,6 +700,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->broker.name);
 	free(snap->broker.dir);
 	free(snap->broker.shortages);
+	free(snap->broker.throttles);
 	free(snap->disk.device);
 	free(snap->disk.type);
 	*snap = (struct kb_snap){ 0 };

@@ -289,6 +289,13 @@ struct kb_snap_shortage {
 	int64_t age_ms;
 };
 
+/* How often, and for how long in all, the quotas of one kind have throttled clients */
+struct kb_snap_throttle {
+	char quota[32];
+	uint64_t count;
+	uint64_t ms;
+};
+
 /**
  * struct kb_snap_broker - the broker of this network namespace
  * @name: its name; NULL: there is none
@@ -306,6 +313,8 @@ struct kb_snap_shortage {
  * @frozen: its file system is frozen
  * @shortages: the limits that were reached since the start
  * @shortages_count: number of @shortages
+ * @throttles: one for each kind of quota; an older module reports none
+ * @throttles_count: number of @throttles
  * @sync_rate: syncs per second
  * @sync_ms: average time of a recent sync in ms, KB_NO_RATE without one
  */
@@ -325,6 +334,8 @@ struct kb_snap_broker {
 	bool frozen;
 	struct kb_snap_shortage *shortages;
 	size_t shortages_count;
+	struct kb_snap_throttle *throttles;
+	size_t throttles_count;
 	double sync_rate;
 	double sync_ms;
 };

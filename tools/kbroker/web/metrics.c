@@ -2,7 +2,7 @@
 /*
  * A watched broker as Prometheus reads it. Names and labels are those of the exporters that
  * people use with Kafka, so that their dashboards and alerts work; what only kbroker has
- * begins with "kbroker_".
+ * begins with "kbroker_". metric_table.c describes each metric.
  *
  * In a cluster each series comes from one broker: about a partition, and about a group's
  * progress in it, from the partition's leader, about a group's members from its coordinator,
@@ -18,6 +18,7 @@
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "kernel/objects.h"
+#include "web/metric_table.h"
 #include "web/web.h"
 
 /**
@@ -35,13 +36,15 @@ struct metrics {
 };
 
 /* begin a metric; OpenMetrics names the family of a counter without "_total" */
-static void family(const struct metrics *m, const char *name, const char *type, const char *help)
+static void family(const struct metrics *m, const char *name)
 {
+	const struct kb_metric *metric = kb_metric_find(name);
 	size_t len = strlen(name);
 
-	if (m->open && !strcmp(type, "counter"))
+	if (m->open && !strcmp(metric->type, "counter"))
 		len -= strlen("_total");
-	fprintf(m->out, "# HELP %.*s %s\n# TYPE %.*s %s\n", (int)len, name, help, (int)len, name, type);
+	fprintf(m->out, "# HELP %.*s %s\n# TYPE %.*s %s\n", (int)len, name, metric->help,
+		(int)len, name, metric->type);
 }
 
 /* the value of a label, which any client may have chosen */
@@ -61,9 +64,9 @@ static void label(const struct metrics *m, const char *text)
 	}
 }
 
-static void one(const struct metrics *m, const char *name, const char *type, const char *help, double value)
+static void one(const struct metrics *m, const char *name, double value)
 {
-	family(m, name, type, help);
+	family(m, name);
 	fprintf(m->out, "%s %.17g\n", name, value);
 }
 
@@ -82,33 +85,28 @@ static void broker_metrics(const struct metrics *m, const struct kb_watch *watch
 	const struct kb_snap_broker *broker = &m->now->broker;
 	size_t errors = 0, advice = 0, i;
 
-	one(m, "kbroker_up", "gauge", "1 if the broker is running.", broker->name && !m->now->error &&
+	one(m, "kbroker_up", broker->name && !m->now->error &&
 	    broker->state == KBROKER_BROKER_STATE_RUNNING);
-	one(m, "kbroker_ready", "gauge",
-	    "1 if the broker is running, and has been in sync in its partitions since its start.",
-	    m->now->cluster.ready);
+	one(m, "kbroker_ready", m->now->cluster.ready);
 	for (i = 0; i < watch->notices.count; i++) {
 		errors += watch->notices.list[i].level >= KB_NOTICE_ERROR;
 		advice += is_advice(&watch->notices.list[i]);
 	}
-	family(m, "kbroker_attention", "gauge", "Number of things that need attention: see kbroker top.");
+	family(m, "kbroker_attention");
 	fprintf(m->out, "kbroker_attention{level=\"error\"} %zu\nkbroker_attention{level=\"warning\"} %zu\n", errors,
 		watch->notices.count - errors - advice);
 	if (!broker->name)
 		return;
-	family(m, "kbroker_info", "gauge", "The broker.");
+	family(m, "kbroker_info");
 	fprintf(m->out, "kbroker_info{name=\"%s\",id=\"%" PRId32 "\",version=\"" KB_VERSION "\"} 1\n", broker->name,
 		broker->id);
-	one(m, "kbroker_start_time_seconds", "gauge", "When the broker was started, since the epoch.",
-	    (double)broker->started_ms / 1000);
-	one(m, "kbroker_open_devices", "gauge", "Open devices of topics.", broker->open);
-	one(m, "kbroker_unsynced_bytes", "gauge", "Bytes that may not be on stable storage yet.",
-	    (double)broker->unsynced);
-	one(m, "kbroker_syncs_total", "counter", "Syncs of the disk.", (double)broker->syncs);
-	one(m, "kbroker_sync_seconds_total", "counter", "Time that these syncs took.", (double)broker->sync_us / 1e6);
-	one(m, "kbroker_sync_writers_total", "counter", "Writers that waited for these syncs.",
-	    (double)broker->sync_writers);
-	one(m, "kbroker_sync_errors_total", "counter", "Logs whose sync failed.", (double)broker->sync_errors);
+	one(m, "kbroker_start_time_seconds", (double)broker->started_ms / 1000);
+	one(m, "kbroker_open_devices", broker->open);
+	one(m, "kbroker_unsynced_bytes", (double)broker->unsynced);
+	one(m, "kbroker_syncs_total", (double)broker->syncs);
+	one(m, "kbroker_sync_seconds_total", (double)broker->sync_us / 1e6);
+	one(m, "kbroker_sync_writers_total", (double)broker->sync_writers);
+	one(m, "kbroker_sync_errors_total", (double)broker->sync_errors);
 }
 
 static void disk_metrics(const struct metrics *m)
@@ -117,19 +115,18 @@ static void disk_metrics(const struct metrics *m)
 
 	if (!disk->device || !disk->sized)
 		return;
-	family(m, "kbroker_disk_size_bytes", "gauge",
-	       "Used plus available space of the file system with the logs.");
+	family(m, "kbroker_disk_size_bytes");
 	fprintf(m->out, "kbroker_disk_size_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->size);
-	family(m, "kbroker_disk_free_bytes", "gauge", "Space that is left on it.");
+	family(m, "kbroker_disk_free_bytes");
 	fprintf(m->out, "kbroker_disk_free_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->free);
 }
 
 /* one metric of all listeners, whose value is at @offset of struct kb_snap_listener */
-static void listener_metric(const struct metrics *m, const char *name, const char *help, size_t offset)
+static void listener_metric(const struct metrics *m, const char *name, size_t offset)
 {
 	size_t i;
 
-	family(m, name, "counter", help);
+	family(m, name);
 	for (i = 0; i < m->now->listeners_count; i++) {
 		const struct kb_snap_listener *listener = &m->now->listeners[i];
 
@@ -144,39 +141,51 @@ static void listener_metrics(const struct metrics *m)
 
 	if (!m->now->listeners_count)
 		return;
-	family(m, "kbroker_listener_connections", "gauge", "Open connections of Kafka clients.");
+	family(m, "kbroker_listener_connections");
 	for (i = 0; i < m->now->listeners_count; i++)
 		fprintf(m->out, "kbroker_listener_connections{listener=\"%s\"} %" PRIu32 "\n",
 			m->now->listeners[i].address, m->now->listeners[i].connections);
-	listener_metric(m, "kbroker_listener_accepted_total", "Connections accepted.",
+	listener_metric(m, "kbroker_listener_accepted_total",
 			offsetof(struct kb_snap_listener, accepted));
 	listener_metric(m, "kbroker_listener_refused_total",
-			"Connections closed because of a limit or an unidentified client.",
 			offsetof(struct kb_snap_listener, refused));
-	listener_metric(m, "kbroker_listener_malformed_total", "Connections closed because of a malformed request.",
+	listener_metric(m, "kbroker_listener_malformed_total",
 			offsetof(struct kb_snap_listener, malformed));
+}
+
+static void quota_metrics(const struct metrics *m)
+{
+	const struct kb_snap_throttle *list = m->now->broker.throttles;
+	size_t count = m->now->broker.throttles_count, i;
+
+	family(m, "kbroker_quota_throttled_total");
+	for (i = 0; i < count; i++)
+		fprintf(m->out, "kbroker_quota_throttled_total{quota=\"%s\"} %" PRIu64 "\n",
+			list[i].quota, list[i].count);
+	family(m, "kbroker_quota_throttle_seconds_total");
+	for (i = 0; i < count; i++)
+		fprintf(m->out, "kbroker_quota_throttle_seconds_total{quota=\"%s\"} %.3f\n",
+			list[i].quota, (double)list[i].ms / 1000);
 }
 
 static void token_metrics(const struct metrics *m)
 {
 	const struct kt_tokens_state *state = &m->now->tokens.daemon;
 
-	family(m, "kbroker_token_trouble", "gauge",
-	       "1 if tokens are checked with old keys, 2 if clients cannot log in with tokens.");
+	family(m, "kbroker_token_trouble");
 	fprintf(m->out, "kbroker_token_trouble %d\n", m->now->tokens.trouble);
 	if (!m->now->offers_tokens)
 		return;
-	family(m, "kbroker_tokens_total", "counter", "Tokens that kbroker-tokend has checked.");
+	family(m, "kbroker_tokens_total");
 	fprintf(m->out, "kbroker_tokens_total{verdict=\"accepted\"} %" PRIu64 "\n"
 		"kbroker_tokens_total{verdict=\"refused\"} %" PRIu64 "\n"
 		"kbroker_tokens_total{verdict=\"undecided\"} %" PRIu64 "\n",
 		state->accepted, state->refused, state->undecided);
-	family(m, "kbroker_token_keys", "gauge", "Keys for tokens; with 0, no token is accepted.");
+	family(m, "kbroker_token_keys");
 	fprintf(m->out, "kbroker_token_keys %" PRIu32 "\n", state->keys);
 	if (!state->keys)
 		return;
-	family(m, "kbroker_token_keys_expiry_time_seconds", "gauge",
-	       "When the keys become too old unless they are fetched again, since the epoch.");
+	family(m, "kbroker_token_keys_expiry_time_seconds");
 	fprintf(m->out, "kbroker_token_keys_expiry_time_seconds %" PRId64 "\n",
 		state->valid_until_ms / 1000);
 }
@@ -210,11 +219,10 @@ static void peer_metrics(const struct metrics *m)
 
 	for (i = 0; i < now->peers_count; i++)
 		alive += !now->peers[i].fenced;
-	one(m, "kafka_brokers", "gauge", "Brokers of the cluster that are alive.",
-	    now->peers_count ? (double)alive : 1);
+	one(m, "kafka_brokers", now->peers_count ? (double)alive : 1);
 	if (!now->peers_count)
 		return;
-	family(m, "kafka_broker_info", "gauge", "A broker of the cluster: 1 if it is alive.");
+	family(m, "kafka_broker_info");
 	for (i = 0; i < now->peers_count; i++)
 		fprintf(m->out, "kafka_broker_info{id=\"%" PRId32 "\",address=\"%s\"} %d\n", now->peers[i].id,
 			now->peers[i].address, !now->peers[i].fenced);
@@ -226,19 +234,13 @@ static void health_metrics(const struct metrics *m)
 
 	if (!m->now->health.known)
 		return;
-	one(m, "kbroker_cluster_problems", "gauge", "Problems that 'kbroker cluster status' lists.",
-	    m->now->health.problems);
-	one(m, "kbroker_cluster_voters", "gauge", "Daemons that vote.", number[KBD_HEALTH_VOTERS]);
-	one(m, "kbroker_cluster_voters_up", "gauge", "Voters that answer the controller and keep up with its log.",
-	    number[KBD_HEALTH_VOTERS_UP]);
-	one(m, "kbroker_cluster_voters_may_fail", "gauge",
-	    "Further voters that may fail without losing the controller.", number[KBD_HEALTH_VOTERS_MAY_FAIL]);
-	one(m, "kbroker_cluster_brokers_may_fail", "gauge",
-	    "Further brokers that may fail without a partition refusing writes.", number[KBD_HEALTH_BROKERS_MAY_FAIL]);
-	one(m, "kbroker_cluster_partitions_few_replicas", "gauge", "Partitions with fewer replicas than usual.",
-	    number[KBD_HEALTH_FEW_REPLICAS]);
-	one(m, "kbroker_cluster_partitions_few_racks", "gauge", "Partitions that could be in more racks.",
-	    number[KBD_HEALTH_FEW_RACKS]);
+	one(m, "kbroker_cluster_problems", m->now->health.problems);
+	one(m, "kbroker_cluster_voters", number[KBD_HEALTH_VOTERS]);
+	one(m, "kbroker_cluster_voters_up", number[KBD_HEALTH_VOTERS_UP]);
+	one(m, "kbroker_cluster_voters_may_fail", number[KBD_HEALTH_VOTERS_MAY_FAIL]);
+	one(m, "kbroker_cluster_brokers_may_fail", number[KBD_HEALTH_BROKERS_MAY_FAIL]);
+	one(m, "kbroker_cluster_partitions_few_replicas", number[KBD_HEALTH_FEW_REPLICAS]);
+	one(m, "kbroker_cluster_partitions_few_racks", number[KBD_HEALTH_FEW_RACKS]);
 }
 
 static bool same_text(const char *a, const char *b)
@@ -277,7 +279,7 @@ static void finding_metrics(const struct metrics *m, const struct kb_notices *al
 {
 	size_t i;
 
-	family(m, "kbroker_findings", "gauge", "Number of health findings of each kind.");
+	family(m, "kbroker_findings");
 	for (i = 0; i < all->count; i++) {
 		const struct kb_notice *found = &all->list[i];
 		size_t count = count_series(all, i, same_finding);
@@ -298,7 +300,7 @@ static void probe_metrics(const struct metrics *m, const struct kb_notices *all)
 {
 	size_t i;
 
-	family(m, "kbroker_probe_failing", "gauge", "1 for each probe that finds a node sick.");
+	family(m, "kbroker_probe_failing");
 	for (i = 0; i < all->count; i++) {
 		const struct kb_notice *found = &all->list[i];
 
@@ -333,25 +335,16 @@ static void replica_metrics(const struct metrics *m)
 		behind += __builtin_popcount(part->isr | part->adding) < part->replicas;
 		refuse += kb_snap_in_sync(part) < part->min_isr;
 	}
-	one(m, "kafka_server_replicamanager_partitioncount", "gauge", "Replicas on this broker.", (double)held);
-	one(m, "kafka_server_replicamanager_leadercount", "gauge", "Partitions that this broker leads.", (double)leads);
-	one(m, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
-	    "Partitions led by this broker with replicas that are not in sync, other than those that a move adds.",
-	    (double)behind);
-	one(m, "kafka_server_replicamanager_underminisrpartitioncount", "gauge",
-	    "Partitions led by this broker that refuse writes with acks=all: too few replicas are in sync.",
-	    (double)refuse);
-	one(m, "kafka_server_replicamanager_offlinereplicacount", "gauge",
-	    "Replicas on this broker that are offline, damaged or being repaired.", (double)offline);
-	one(m, "kafka_controller_kafkacontroller_offlinepartitionscount", "gauge",
-	    "Partitions without a leader; 0 from all brokers but one.", m->speaks ? (double)leaderless : 0);
-	one(m, "kafka_controller_kafkacontroller_activecontrollercount", "gauge",
-	    "1 from one broker while the cluster has a controller, as far as it knows.", m->speaks);
-	one(m, "kbroker_controller_known", "gauge",
-	    "1 if this broker has a session with a controller, or is in no cluster.",
-	    is_informed(m->now));
-	one(m, "kbroker_leaderless_partitions", "gauge", "Partitions without a leader, as far as this broker knows.",
-	    (double)leaderless);
+	one(m, "kafka_server_replicamanager_partitioncount", (double)held);
+	one(m, "kafka_server_replicamanager_leadercount", (double)leads);
+	one(m, "kafka_server_replicamanager_underreplicatedpartitions", (double)behind);
+	one(m, "kafka_server_replicamanager_underminisrpartitioncount", (double)refuse);
+	one(m, "kafka_server_replicamanager_offlinereplicacount", (double)offline);
+	one(m, "kafka_controller_kafkacontroller_offlinepartitionscount",
+	    m->speaks ? (double)leaderless : 0);
+	one(m, "kafka_controller_kafkacontroller_activecontrollercount", m->speaks);
+	one(m, "kbroker_controller_known", is_informed(m->now));
+	one(m, "kbroker_leaderless_partitions", (double)leaderless);
 }
 
 /* ---- certificates ---- */
@@ -361,8 +354,7 @@ static void expiry_metrics(const struct metrics *m)
 	const struct kt_expiry *list = m->now->expiries.list;
 	size_t i;
 
-	family(m, "kbroker_certificate_expiry_time_seconds", "gauge",
-	       "When a certificate or revocation list that is in use expires, since the epoch.");
+	family(m, "kbroker_certificate_expiry_time_seconds");
 	for (i = 0; i < m->now->expiries.count; i++) {
 		if (list[i].kind > KT_EXPIRY_REVOCATIONS)
 			continue;
@@ -385,8 +377,7 @@ static void certificate_metrics(const struct metrics *m, const struct kb_notices
 {
 	size_t i;
 
-	family(m, "kbroker_certificate_finding", "gauge",
-	       "1 for each certificate or revocation list that needs attention.");
+	family(m, "kbroker_certificate_finding");
 	for (i = 0; i < all->count; i++)
 		if (kb_notice_is_of_certificate(&all->list[i]))
 			finding_sample(m, all->list[i].node, all->list[i].kind, all->list[i].text);
@@ -406,20 +397,16 @@ enum part_value {
 	SIZE,
 };
 
-static const struct {
-	const char *name;
-	const char *help;
-} part_metrics[] = {
-	[CURRENT_OFFSET] = { "kafka_topic_partition_current_offset",
-			     "Offset after the last record that consumers can read." },
-	[OLDEST_OFFSET] = { "kafka_topic_partition_oldest_offset", "Offset of the oldest record." },
-	[LEADER] = { "kafka_topic_partition_leader", "Id of the leader; -1 without one." },
-	[PREFERRED] = { "kafka_topic_partition_leader_is_preferred", "1 if the preferred broker leads the partition." },
-	[REPLICAS] = { "kafka_topic_partition_replicas", "Replicas of the partition." },
-	[IN_SYNC] = { "kafka_topic_partition_in_sync_replica", "Replicas that are in sync." },
-	[BEHIND] = { "kafka_topic_partition_under_replicated_partition", "1 if a replica is not in sync." },
-	[ADDING] = { "kbroker_partition_adding_replicas", "Replicas that a move is adding; absent without one." },
-	[SIZE] = { "kafka_log_log_size", "Size of this broker's replica in bytes." },
+static const char *const part_metrics[] = {
+	[CURRENT_OFFSET] = "kafka_topic_partition_current_offset",
+	[OLDEST_OFFSET] = "kafka_topic_partition_oldest_offset",
+	[LEADER] = "kafka_topic_partition_leader",
+	[PREFERRED] = "kafka_topic_partition_leader_is_preferred",
+	[REPLICAS] = "kafka_topic_partition_replicas",
+	[IN_SYNC] = "kafka_topic_partition_in_sync_replica",
+	[BEHIND] = "kafka_topic_partition_under_replicated_partition",
+	[ADDING] = "kbroker_partition_adding_replicas",
+	[SIZE] = "kafka_log_log_size",
 };
 
 static bool part_value(const struct metrics *m, const struct kb_snap_part *part, enum part_value which, int64_t *value)
@@ -466,17 +453,17 @@ static void topic_metrics(const struct metrics *m)
 	size_t i, n;
 
 	if (m->speaks && now->topics_count) {
-		family(m, "kafka_topic_partitions", "gauge", "Partitions of the topic.");
+		family(m, "kafka_topic_partitions");
 		for (i = 0; i < now->topics_count; i++)
 			fprintf(m->out, "kafka_topic_partitions{topic=\"%s\"} %zu\n", now->topics[i].name,
 				now->topics[i].count);
 	}
 	for (n = 0; n < ARRAY_SIZE(part_metrics) && now->parts_count; n++) {
-		family(m, part_metrics[n].name, "gauge", part_metrics[n].help);
+		family(m, part_metrics[n]);
 		for (i = 0; i < now->parts_count; i++)
 			if (part_value(m, &now->parts[i], (enum part_value)n, &value))
 				fprintf(m->out, "%s{topic=\"%s\",partition=\"%" PRId32 "\"} %" PRId64 "\n",
-					part_metrics[n].name, now->topics[now->parts[i].topic].name,
+					part_metrics[n], now->topics[now->parts[i].topic].name,
 					now->parts[i].index, value);
 	}
 }
@@ -489,15 +476,12 @@ enum tier_value {
 	UPLOAD_LAG_MS,
 };
 
-static const struct {
-	const char *name;
-	const char *help;
-} tier_families[] = {
-	[LOCAL_START] = { "kbroker_tier_local_start_offset", "First offset on the leader's disk." },
-	[REMOTE_END] = { "kbroker_tier_remote_end_offset", "Offset up to which it is uploaded." },
-	[REMOTE_BYTES] = { "kbroker_tier_remote_bytes", "Size in the remote storage." },
-	[UPLOAD_LAG_BYTES] = { "kbroker_tier_lag_bytes", "Size of the records not uploaded yet." },
-	[UPLOAD_LAG_MS] = { "kbroker_tier_lag_seconds", "Age of the next record to upload." },
+static const char *const tier_families[] = {
+	[LOCAL_START] = "kbroker_tier_local_start_offset",
+	[REMOTE_END] = "kbroker_tier_remote_end_offset",
+	[REMOTE_BYTES] = "kbroker_tier_remote_bytes",
+	[UPLOAD_LAG_BYTES] = "kbroker_tier_lag_bytes",
+	[UPLOAD_LAG_MS] = "kbroker_tier_lag_seconds",
 };
 
 static double tier_value(const struct kb_remote *remote, enum tier_value which)
@@ -522,14 +506,14 @@ static void tier_metrics(const struct metrics *m)
 	size_t i, n;
 
 	for (n = 0; n < ARRAY_SIZE(tier_families) && now->parts_count; n++) {
-		family(m, tier_families[n].name, "gauge", tier_families[n].help);
+		family(m, tier_families[n]);
 		for (i = 0; i < now->parts_count; i++) {
 			const struct kb_snap_part *part = &now->parts[i];
 
 			if (!part->remote.tiered || part->leader != now->broker.id)
 				continue;
 			fprintf(m->out, "%s{topic=\"%s\",partition=\"%" PRId32 "\"} %.17g\n",
-				tier_families[n].name, now->topics[part->topic].name, part->index,
+				tier_families[n], now->topics[part->topic].name, part->index,
 				tier_value(&part->remote, (enum tier_value)n));
 		}
 	}
@@ -543,8 +527,7 @@ static void transaction_metrics(const struct metrics *m)
 
 	if (!now->parts_count)
 		return;
-	family(m, "kbroker_open_transaction_seconds", "gauge",
-	       "How long the oldest open transaction of the partition has lasted.");
+	family(m, "kbroker_open_transaction_seconds");
 	for (i = 0; i < now->parts_count; i++) {
 		const struct kb_snap_part *part = &now->parts[i];
 		int64_t ms = now->at_ms - part->txn_ms;
@@ -592,8 +575,7 @@ static void latency_metrics(const struct metrics *m)
 	const struct kb_snap *now = m->now;
 	size_t i;
 
-	family(m, "kbroker_request_duration_seconds", "histogram",
-	       "Time from a request to its answer, without the wait of a fetch for new records.");
+	family(m, "kbroker_request_duration_seconds");
 	for (i = 0; i < now->requests_count; i++)
 		histogram(m, now->requests[i].api, NULL, &now->requests[i].latency);
 	for (i = 0; i < now->topics_count; i++) {
@@ -652,11 +634,11 @@ static bool is_led_here(const struct metrics *m, const struct kb_group_offset *a
 	return part && part->leader >= 0 ? part->leader == m->now->broker.id : m->speaks;
 }
 
-static void offset_metric(const struct metrics *m, const char *name, const char *help, int which)
+static void offset_metric(const struct metrics *m, const char *name, int which)
 {
 	size_t i, n;
 
-	family(m, name, strstr(name, "_total") ? "counter" : "gauge", help);
+	family(m, name);
 	for (i = 0; i < m->now->groups.count; i++) {
 		const struct kb_group *group = &m->now->groups.list[i];
 
@@ -674,11 +656,11 @@ static void offset_metric(const struct metrics *m, const char *name, const char 
 }
 
 /* of the groups that this broker coordinates: their members, or their partitions that are not read yet */
-static void count_metric(const struct metrics *m, const char *name, const char *help, bool share, bool members)
+static void count_metric(const struct metrics *m, const char *name, bool share, bool members)
 {
 	size_t i;
 
-	family(m, name, "gauge", help);
+	family(m, name);
 	for (i = 0; i < m->now->groups.count; i++) {
 		const struct kb_group *group = &m->now->groups.list[i];
 
@@ -693,15 +675,11 @@ static void group_metrics(const struct metrics *m)
 {
 	if (!m->now->groups.count)
 		return;
-	count_metric(m, "kafka_consumergroup_members", "Members of the consumer group.", false, true);
-	count_metric(m, "kbroker_consumergroup_unread_partitions",
-		     "Partitions with records whose lag is not known, because no client has committed there.",
-		     false, false);
-	offset_metric(m, "kafka_consumergroup_current_offset", "Offset of the next record that the group will consume.",
-		      GROUP_OFFSET);
-	offset_metric(m, "kafka_consumergroup_lag", "Records that the group is behind.", GROUP_LAG);
-	offset_metric(m, "kafka_consumergroup_lag_seconds", "Age of the next record that the group will consume.",
-		      GROUP_LAG_MS);
+	count_metric(m, "kafka_consumergroup_members", false, true);
+	count_metric(m, "kbroker_consumergroup_unread_partitions", false, false);
+	offset_metric(m, "kafka_consumergroup_current_offset", GROUP_OFFSET);
+	offset_metric(m, "kafka_consumergroup_lag", GROUP_LAG);
+	offset_metric(m, "kafka_consumergroup_lag_seconds", GROUP_LAG_MS);
 }
 
 static void queue_metrics(const struct metrics *m)
@@ -710,14 +688,13 @@ static void queue_metrics(const struct metrics *m)
 
 	if (!kb_queues_any(&m->now->groups))
 		return;
-	count_metric(m, "kbroker_queue_workers", "Workers and clients of the share group.", true, true);
+	count_metric(m, "kbroker_queue_workers", true, true);
 	for (count = kb_queue_counts; count->key; count++)
-		offset_metric(m, count->metric, count->help, count->type);
-	offset_metric(m, "kbroker_queue_oldest_job_seconds", "Age of the first unfinished job.", QUEUE_OLDEST);
-	offset_metric(m, "kbroker_queue_behind_seconds", "Age of the first job, apart from delayed ones.",
-		      QUEUE_BEHIND);
-	offset_metric(m, "kbroker_queue_paused", "1 if the queue is paused.", KBROKER_A_QUEUE_PAUSED);
-	offset_metric(m, "kbroker_queue_stuck", "1 if jobs or dead letters are stuck: see kbroker top.", QUEUE_STUCK);
+		offset_metric(m, count->metric, count->type);
+	offset_metric(m, "kbroker_queue_oldest_job_seconds", QUEUE_OLDEST);
+	offset_metric(m, "kbroker_queue_behind_seconds", QUEUE_BEHIND);
+	offset_metric(m, "kbroker_queue_paused", KBROKER_A_QUEUE_PAUSED);
+	offset_metric(m, "kbroker_queue_stuck", QUEUE_STUCK);
 }
 
 /* ---- mirrors ---- */
@@ -735,19 +712,16 @@ enum mirror_value {
 	MIRROR_LOST,
 };
 
-static const struct {
-	const char *name;
-	const char *help;
-} mirror_families[] = {
-	[MIRROR_RUNNING] = { "kbroker_mirror_running", "1 if the process of the mirror runs and reports." },
-	[MIRROR_LINK_UP] = { "kbroker_mirror_link_up", "1 if the mirror reaches its other side." },
-	[MIRROR_RECORDS] = { "kbroker_mirror_records_total", "Records that the process has copied." },
-	[MIRROR_BYTES] = { "kbroker_mirror_bytes_total", "Bytes of their keys, values and headers." },
-	[MIRROR_LAG] = { "kbroker_mirror_lag_records", "Records that the mirror has not copied yet." },
-	[MIRROR_LAG_MS] = { "kbroker_mirror_lag_seconds", "Age of the next record that the mirror will copy." },
-	[MIRROR_STOPPED] = { "kbroker_mirror_stopped", "1 if the mirror has stopped the partition: see kbroker top." },
-	[MIRROR_AT_RISK] = { "kbroker_mirror_at_risk_records", "Uncopied records that retention threatens." },
-	[MIRROR_LOST] = { "kbroker_mirror_lost_records", "Records that were removed before they were copied." },
+static const char *const mirror_families[] = {
+	[MIRROR_RUNNING] = "kbroker_mirror_running",
+	[MIRROR_LINK_UP] = "kbroker_mirror_link_up",
+	[MIRROR_RECORDS] = "kbroker_mirror_records_total",
+	[MIRROR_BYTES] = "kbroker_mirror_bytes_total",
+	[MIRROR_LAG] = "kbroker_mirror_lag_records",
+	[MIRROR_LAG_MS] = "kbroker_mirror_lag_seconds",
+	[MIRROR_STOPPED] = "kbroker_mirror_stopped",
+	[MIRROR_AT_RISK] = "kbroker_mirror_at_risk_records",
+	[MIRROR_LOST] = "kbroker_mirror_lost_records",
 };
 
 /* negative if it is not known; the last lag of a mirror that has ended would look healthy */
@@ -785,7 +759,7 @@ static void mirror_sample(const struct metrics *m, const struct kb_mirror_status
 
 	if (value < 0)
 		return;
-	fprintf(m->out, "%s{mirror=\"", mirror_families[which].name);
+	fprintf(m->out, "%s{mirror=\"", mirror_families[which]);
 	label(m, mirror->name);
 	fprintf(m->out, "\",direction=\"%s\"", kb_mirror_direction_name(mirror->direction));
 	if (part) {
@@ -802,9 +776,7 @@ static void mirror_metrics(const struct metrics *m)
 	size_t which, i, n;
 
 	for (which = 0; which < ARRAY_SIZE(mirror_families) && mirrors->count; which++) {
-		const char *name = mirror_families[which].name;
-
-		family(m, name, strstr(name, "_total") ? "counter" : "gauge", mirror_families[which].help);
+		family(m, mirror_families[which]);
 		for (i = 0; i < mirrors->count; i++) {
 			if (which < MIRROR_LAG)
 				mirror_sample(m, &mirrors->list[i], NULL, which);
@@ -828,12 +800,12 @@ static void backup_metrics(const struct metrics *m)
 	const struct kb_fresh_place *list = m->now->backups.list;
 	size_t count = m->now->backups.count, i;
 
-	family(m, "kbroker_backup_age_seconds", "gauge", "Age of the last whole backup.");
+	family(m, "kbroker_backup_age_seconds");
 	for (i = 0; i < count; i++)
 		if (list[i].good)
 			backup_sample(m, "kbroker_backup_age_seconds", &list[i],
 				      (m->now->at_ms - list[i].since_ms) / 1000);
-	family(m, "kbroker_backup_overdue", "gauge", "1 if there has been no whole backup for too long.");
+	family(m, "kbroker_backup_overdue");
 	for (i = 0; i < count; i++)
 		backup_sample(m, "kbroker_backup_overdue", &list[i], kb_fresh_is_overdue(&list[i], m->now->at_ms));
 }
@@ -847,6 +819,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 	if (watch->now.broker.name && watch->now.broker.state == KBROKER_BROKER_STATE_RUNNING) {
 		disk_metrics(&m);
 		listener_metrics(&m);
+		quota_metrics(&m);
 		token_metrics(&m);
 		if (m.speaks)
 			peer_metrics(&m);
