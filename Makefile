@@ -99,8 +99,11 @@ serve-multiarch: serve-image
 docs: setup-docs
 	@tools/build/docs $(KBROKER_BUILD)/docs $(KBROKER_BUILD)/docs-work -W --keep-going
 
+compile_commands.json: setup-editor modules tools
+	@tools/build/compile-commands $(KERNEL)
+
 clean:
-	rm -rf $(BUILD)
+	rm -rf $(BUILD) compile_commands.json
 
 # --- trying -----------------------------------------------------------------
 
@@ -204,7 +207,7 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: run-tier serve-build bench-module
+.PHONY: run-tier serve-build bench-module compile_commands.json
 .PHONY: serve-packages serve-deb serve-tar serve-image serve-multiarch sources
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

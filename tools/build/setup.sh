@@ -23,6 +23,7 @@
 #	unit, fuzz	compile the codec in user space; with clang and libFuzzer
 #	instructions	count those of the main paths
 #	checks		static checks
+#	editor		write compile_commands.json
 #	kafka		run classes of Apache Kafka
 #	kafka-upstream	run its own tests
 #	mirrormaker	run MirrorMaker 2
