@@ -666,7 +666,7 @@ static void only_copy(void)
 	pass(5);
 	expect_eq(GOAL(KBD_TO_LEAVE, .node = id), 0);
 	pass(60);
-	expect(listed(KBD_A_GOAL) && says("lost for good"));
+	expect(listed(KBD_A_GOAL) && says("permanently lost"));
 	w.node[id].wiped = true;
 	expect_eq(boot(id, ""), 0);
 	pass(60);
@@ -822,7 +822,7 @@ static void late_share(void)
 	expect(!listed(KBD_A_MESSAGE));
 	boot(4, "");
 	pass(15);
-	expect(!replicas(4) && listed(KBD_A_MESSAGE) && says("broker 3 is silent"));
+	expect(!replicas(4) && listed(KBD_A_MESSAGE) && says("broker 3 does not respond"));
 	w.node[3].alive = true;
 	pass(15);
 	expect(replicas(4) == 6 && !listed(KBD_A_MESSAGE));
@@ -990,7 +990,7 @@ static void cramped(void)
 	expect(!listed(KBD_A_GOAL) && !replicas(4));
 	PLAN(KBD_TO_REBALANCE);
 	pass(1);
-	expect(!PLAN(KBD_TO_REBALANCE) && says("stay uneven"));
+	expect(!PLAN(KBD_TO_REBALANCE) && says("remain unbalanced"));
 	end();
 }
 

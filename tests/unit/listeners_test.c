@@ -215,7 +215,7 @@ static void other_logins(void)
 	expect(judged(FIRST(.sasl = 1), sasl, NULL, NULL, "offers SCRAM-SHA-256,"));
 	expect(judged(FIRST(OPTIONAL), FIRST(CERTIFIED), NULL, NULL, "without one"));
 	expect(judged(FIRST(CERTIFIED, .rules = 7), FIRST(CERTIFIED), NULL, NULL, "rules"));
-	expect(judged(LIST(AT(9092, .sasl = 3), AT(1)), sasl, NULL, NULL, "serves anybody"));
+	expect(judged(LIST(AT(9092, .sasl = 3), AT(1)), sasl, NULL, NULL, "serves unauthenticated"));
 	/* Encryption, a local listener, a user beside ACLs and an old report do not count. */
 	expect(judged(FIRST(.tls = true), FIRST(), NULL, NULL, NULL));
 	expect(judged(LIST(AT(9092, .sasl = 3), { "127.0.0.1", 1 }), sasl, NULL, NULL, NULL));

@@ -131,7 +131,7 @@ static void on_random(void *arg, void *buf, size_t len)
 static void on_log(void *arg, const char *text)
 {
 	(void)arg;
-	seen.healed += !!strstr(text, "silent for too long");
+	seen.healed += !!strstr(text, "unreachable for too long");
 }
 
 static void finish_job(void)

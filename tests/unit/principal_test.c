@@ -55,13 +55,13 @@ static void principal_names(void)
 static void principal_refusals(void)
 {
 	static const char *const cases[][3] = {
-		{ "RULE:^CN=a$/a/", "CN=b", "no rule for principals matches" },
+		{ "RULE:^CN=a$/a/", "CN=b", "no principal mapping rule matches" },
 		{ "RULE:^CN=(x?).*$/$1/,DEFAULT", "CN=b", "an empty name" },
 		{ "RULE:^CN=a$/a/,DEFAULT", "CN=\xff", "cannot be applied" },
 		{ "RULE:^(a+)+$/a/,DEFAULT", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab", "cannot be applied" },
 		{ " , ", "", "are empty" },
-		{ "DEFAULT,RULE:a/b", "", "rule 2 for principals is wrong: it is neither" },
-		{ "RULE:a/b\\/", "", "rule 1 for principals is wrong: it is neither" },
+		{ "DEFAULT,RULE:a/b", "", "rule 2 is invalid: it is neither" },
+		{ "RULE:a/b\\/", "", "rule 1 is invalid: it is neither" },
 		{ "CN=(.*)/$1/", "", "it is neither" },
 		{ "RULE:(a/b/", "", "missing closing parenthesis" },
 		{ "RULE:a/b/LU", "", "a comma must follow it, not 'U'" },

@@ -69,7 +69,9 @@ static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *
 	}
 	if (secret && st.st_mode & 0004) {
 		close(fd);
-		return refuse(why, "everybody can read the private key in %s: run 'chmod o-rwx' on it%s", path, "");
+		return refuse(why,
+			      "all users can read the private key in %s: run 'chmod o-rwx' on it%s",
+			      path, "");
 	}
 	data->data = malloc(FILE_MAX + 1);
 	while (data->data && n > 0 && size < FILE_MAX) {
@@ -150,8 +152,9 @@ static int import_key(struct pair *pair, const char *path, const gnutls_datum_t 
 	if (err >= 0)
 		return 0;
 	if (err == GNUTLS_E_DECRYPTION_FAILED || strstr((const char *)data->data, "ENCRYPTED"))
-		return refuse(why, "the private key in %s has a password: 'openssl pkey' writes one without%s", path,
-			      "");
+		return refuse(why,
+			      "the private key in %s has a password: "
+			      "remove it with 'openssl pkey'%s", path, "");
 	return refuse(why, "there is no private key in PEM form in %s%s", path,
 		      kt_format_explain(data->data, data->size, true));
 }

@@ -141,7 +141,7 @@ static const char *remedy_of(const struct kt_expiry *item)
 	if (!strncmp(item->holder, KT_HOLDER_MIRROR, strlen(KT_HOLDER_MIRROR)))
 		return "Renew it, and restart the mirror.";
 	if (item->kind == KT_EXPIRY_REVOCATIONS)
-		return "It stays in force; put a newer one into the file.";
+		return "It remains in effect; replace it with a newer one.";
 	if (item->kind == KT_EXPIRY_TRUSTED)
 		return "Renew it, or remove it if no client needs it.";
 	return "Renew it; no restart is needed.";
@@ -165,7 +165,7 @@ enum kt_expiry_state kt_expiries_judge(const struct kt_expiries *all, size_t at,
 			 item->name);
 	else if (state == KT_RENEWAL_REFUSED)
 		snprintf(text, KT_EXPIRY_TEXT_SIZE, "The renewal for %s has failed: %.320s. %s",
-			 holder, item->name, "Correct that before the next start.");
+			 holder, item->name, "Fix that before the next restart.");
 	else
 		snprintf(text, KT_EXPIRY_TEXT_SIZE, "The %.290s, which %s uses, %s on %s. %s",
 			 item->name, holder, state == KT_EXPIRED ? "expired" : "expires",

@@ -26,20 +26,21 @@ static const char *explain_text(const char *text, bool key)
 	bool has_certificate = strstr(text, "BEGIN CERTIFICATE-"), has_key = strstr(text, "PRIVATE KEY-");
 
 	if (strstr(text, "BEGIN OPENSSH") || !strncmp(text, "PuTTY", 5))
-		return ": it is a key for SSH";
+		return ": it is an SSH key";
 	if (key ? has_key : has_certificate)
-		return ": the text between BEGIN and END is damaged or incomplete";
+		return ": the text between BEGIN and END is corrupt or incomplete";
 	if (strstr(text, "BEGIN PKCS7"))
 		return ": it is PKCS#7, which 'openssl pkcs7 -print_certs -in FILE' converts";
 	if (strstr(text, "BEGIN TRUSTED CERTIFICATE"))
 		return ": it is OpenSSL's trusted form, which 'openssl x509 -in FILE' converts";
 	if (strstr(text, "CERTIFICATE REQUEST-"))
-		return ": it is a request, for which an authority has yet to issue the certificate";
+		return ": it is a certificate signing request, "
+		       "for which a CA must first issue the certificate";
 	if (strstr(text, "PUBLIC KEY-"))
 		return ": it is a public key";
 	if (has_key)
 		return ": it has only a private key";
-	return has_certificate ? ": it has only certificates; name the key's file, too" : "";
+	return has_certificate ? ": it has only certificates; also specify the key file" : "";
 }
 
 #define JKS_HINT \

@@ -77,7 +77,8 @@ void kt_log_client(const char *fmt, ...)
 
 	if (!since_ms || now_ms - since_ms >= CLIENT_MS) {
 		if (count > CLIENT_MAX)
-			kt_log("%u more messages about clients were left out", count - CLIENT_MAX);
+			kt_log("%u more messages about clients were suppressed",
+			       count - CLIENT_MAX);
 		count = 0;
 		since_ms = now_ms;
 	}

@@ -26,7 +26,7 @@ static void exit_with_usage(const struct kt_service *service, int status)
 {
 	fprintf(status ? stderr : stdout,
 		"usage: kbroker-%s [--daemon] [--supervised]\n\n%s\n"
-		"      --daemon       go to the background after the start, and log to syslog\n"
+		"      --daemon       run in the background after startup, and log to syslog\n"
 		"      --supervised   exit with status 4 after SIGTERM or SIGINT\n"
 		"  -h, --help         show this text\n", service->name, service->about);
 	exit(status);

@@ -46,8 +46,8 @@ static inline void kt_token_health_read(struct kt_token_health *health, const ch
 			 "start its unit, or run 'kbroker-tokend --daemon'");
 	} else if (kt_now_ms() / 1000 - health->daemon.posted_ms / 1000 > KT_TOKENS_SILENT_S) {
 		snprintf(health->why, sizeof(health->why),
-			 "kbroker-tokend hangs; kill process %d, and start the daemon again",
-			 health->daemon.pid);
+			 "kbroker-tokend is not responding; "
+			 "kill process %d, and start the daemon again", health->daemon.pid);
 	} else {
 		snprintf(health->why, sizeof(health->why), "%s", health->daemon.problem);
 		if (!health->why[0])

@@ -84,7 +84,7 @@ static struct kt_expiry expiry_of(gnutls_x509_crt_t crt, enum kt_expiry_kind kin
 
 	snprintf(item.name, sizeof(item.name), "%s '%s'%s%.200s",
 		 kind == KT_EXPIRY_OWN ? "certificate" :
-		 kind == KT_EXPIRY_REVOCATIONS ? "revocation list of" : "authority",
+		 kind == KT_EXPIRY_REVOCATIONS ? "revocation list of" : "CA",
 		 subject_of(crt, subject), *path ? " in " : "", path);
 	return item;
 }
@@ -169,7 +169,7 @@ static void free_chain(struct chain *chain)
 time_t kt_trust_blame(const struct kt_trust *trust, const gnutls_x509_crt_t *chain,
 		      unsigned int count, char blame[KT_BLAME_SIZE])
 {
-	static const char format[] = "depends on the authority '%.64s', which %s %.20s";
+	static const char format[] = "depends on the CA '%.64s', which %s %.20s";
 	char subject[SUBJECT_SIZE], date[KT_DATE_SIZE];
 	gnutls_x509_crt_t first = NULL, early = NULL;
 	time_t now = time(NULL);

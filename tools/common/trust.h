@@ -54,7 +54,7 @@ void kt_trust_list(const struct kt_trust *trust, bool strangers, const char *hol
 
 /**
  * kt_trust_blame() - find out whether an authority limits the validity of a chain
- * @blame: gets "depends on the authority 'CN=Example', which expired on ...", or ""
+ * @blame: gets "depends on the CA 'CN=Example', which expired on ...", or ""
  *
  * Return: the earliest end in the chain.
  */

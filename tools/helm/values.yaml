@@ -73,7 +73,7 @@ external:
   enabled: false
   # NodePort or LoadBalancer.
   type: NodePort
-  # The address that clients are told. With NodePort, the default is that of the broker's node.
+  # The advertised address. With NodePort, the default is that of the broker's node.
   host: ""
   # The first broker's node port. Each further broker has the next one.
   firstNodePort: 30092

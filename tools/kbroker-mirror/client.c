@@ -21,7 +21,9 @@
 #define SCRAM_VERSION	0x02060100
 
 #define HINT_RC2	"the store is encrypted with RC2; convert it with 'openssl pkcs12 -legacy'"
-#define HINT_OIDC	"this librdkafka was built without OIDC; install one that has it, or use another login"
+#define HINT_OIDC \
+	"this librdkafka was built without OIDC; " \
+	"install one that has it, or use another SASL mechanism"
 
 /* The hint for a failure of rd_kafka_new(), which is the first to read the key store */
 static const char *store_hint;
@@ -154,7 +156,8 @@ static int put_jaas(struct settings *set, const char *entry)
 	for (i = 0; module && i < ARRAY_SIZE(options); i++)
 		known |= !!strstr(module, options[i].module);
 	if (!known)
-		ret = kb_fail(EINVAL, "the modules for PLAIN, SCRAM, Kerberos and OAuth can be used",
+		ret = kb_fail(EINVAL,
+			      "the supported login modules are PLAIN, SCRAM, Kerberos and OAuth",
 			      "sasl.jaas.config names a login module that only Java has");
 	/* "required" */
 	option = jaas_word(&at);
@@ -179,7 +182,7 @@ static int put_jaas(struct settings *set, const char *entry)
 		ret = put(set, "sasl.oauthbearer.extensions", extensions);
 	free(extensions);
 	if (!ret && (!option || !value))
-		ret = kb_fail(EINVAL, NULL, "a quote in sasl.jaas.config does not end");
+		ret = kb_fail(EINVAL, NULL, "sasl.jaas.config has an unterminated quote");
 	free(copy);
 	return ret;
 }
@@ -270,7 +273,7 @@ static int put_store(struct settings *set, const char *path, bool trust)
 	if (size >= 4 && (!memcmp(data, "\xfe\xed\xfe\xed", 4) || !memcmp(data, "\xce\xce\xce\xce", 4))) {
 		hint = kb_asprintf("convert it: %s -srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
 				   "keytool -importkeystore", path, path);
-		ret = kb_fail(EINVAL, hint, "%s is in the format JKS, which only Java reads", path);
+		ret = kb_fail(EINVAL, hint, "%s is in JKS format, which only Java reads", path);
 		free(hint);
 	} else if (!memmem(data, size, "-----BEGIN ", 11)) {
 		if (!trust && has_rc2(data, size))
@@ -399,7 +402,9 @@ rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (!client) {
 		rd_kafka_conf_destroy(conf);
-		kb_fail(EINVAL, store_hint && strstr(why, "PKCS") ? store_hint : "check the file of --client-config",
+		kb_fail(EINVAL,
+			store_hint && strstr(why, "PKCS") ? store_hint :
+							    "check the --client-config file",
 			"cannot use the client's settings: %s", why);
 	}
 	return client;

@@ -120,7 +120,7 @@ void kb_notes_load(struct kb_notes *notes, const char *mirror, const char *suffi
 	*notes = (struct kb_notes) { .path = kb_mirror_state_path(mirror, suffix) };
 	good = read_file(notes, notes->path);
 	if (!good && !atomic_flag_test_and_set(&warned))
-		kb_warn("the mirror's notes in %s are damaged or unreadable", notes->path);
+		kb_warn("the mirror's notes in %s are corrupt or unreadable", notes->path);
 	if (!good)
 		notes->count = 0;
 	for (i = 0; i < notes->count; i++)

@@ -252,7 +252,7 @@ static void warn_of_hold(const char *group)
 		return;
 	kb_notes_put(&warned, key, 1);
 	name = kb_disarm(kb_strdup(group));
-	kb_warn("hold %s is local, so it is not copied; 'kbroker group delete %s' gives it up",
+	kb_warn("hold %s is local, so it is not copied; 'kbroker group delete %s' deletes it",
 		name, name);
 	free(name);
 }

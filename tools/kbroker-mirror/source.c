@@ -361,7 +361,7 @@ struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_co
 	if (has_moved(source)) {
 		kb_source_survey_free(survey);
 		survey = kb_alloc(sizeof(*survey));
-		survey->error = kb_strdup("the address leads to more than one cluster");
+		survey->error = kb_strdup("the address belongs to more than one cluster");
 	}
 	return survey;
 }
@@ -536,7 +536,7 @@ void kb_source_groups(struct kb_source *source, struct kb_source_groups *groups)
 	rd_kafka_queue_destroy(queue);
 	if (has_moved(source)) {
 		kb_source_groups_free(groups);
-		groups->error = kb_strdup("the address leads to more than one cluster");
+		groups->error = kb_strdup("the address belongs to more than one cluster");
 	}
 	for (asked = 0; asked < groups->count && !groups->error; asked++)
 		if (!groups->list[asked].offsets)

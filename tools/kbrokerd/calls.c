@@ -234,7 +234,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 	else if (msg.kind == KBD_HEALTH)
 		kbd_checkup_begin(daemon, id, &msg);
 	else if (msg.kind == KBD_HEARTBEAT && kbd_controller_differs(daemon->ctl, &msg))
-		kbd_calls_refuse(daemon, id, EILSEQ, "the daemon has applied other entries than the controller");
+		kbd_calls_refuse(daemon, id, EILSEQ,
+				 "the daemon has applied different entries than the controller");
 	else if (msg.kind == KBD_HEARTBEAT && msg.attr[KBD_A_EPOCH].data)
 		kbd_members_heard(daemon, id, &msg);
 	else if (!kbd_controller_delays(daemon->ctl, &msg, uv_now(&daemon->loop)))
@@ -261,10 +262,13 @@ static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *cal
 	listed = kbd_members_find(daemon, kbd_raft_node(sender), &member);
 	if (listed && kbd_raft_id(member.id, member.life) != sender)
 		kbd_calls_refuse(daemon, call->id, EIDRM,
-				 "this node's id has joined the cluster again with other directories: stop this node, and empty its own; join with --id unless another machine has that id");
+				 "another node with different directories has joined the cluster "
+				 "under this node's id: stop this node, and empty its directories; "
+				 "join with --id unless another machine has that id");
 	else if (!listed && call->kind == KBD_REGISTER)
 		kbd_calls_refuse(daemon, call->id, EIDRM,
-				 "this node has left the cluster: stop it, or let it join again");
+				 "this node has left the cluster: "
+				 "stop it, or join it to the cluster again");
 	else
 		return false;
 	return true;
@@ -306,7 +310,8 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 {
 	if (status == -EACCES)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and node %d refuses it, probably for another token: see OTHER TOKENS in kbroker-cluster(8)",
+			 "this node finds no controller, and node %d refuses it, probably because "
+			 "it has another token: see OTHER TOKENS in kbroker-cluster(8)",
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),

@@ -287,12 +287,12 @@ static void begin_again(struct kbd_daemon *daemon, const char *damage)
 	const struct kbd_conf *conf = &daemon->conf;
 
 	if (damage)
-		kbd_log("the cluster's log is damaged: %s", damage);
+		kbd_log("the cluster's log is corrupt: %s", damage);
 	else
 		kbd_log("%s/raft is an old copy: it lacks what this daemon has acknowledged according to %s/.kbrokerd",
 			conf->dir, kbd_conf_promises_dir(conf));
 	if (daemon->n_doors)
-		kbd_log("this daemon joins the cluster again");
+		kbd_log("this daemon is joining the cluster again");
 	else
 		kbd_log("the log names no other member to join through, so this daemon waits for one: %s",
 			"see OLD COPIES in kbrokerd(8)");
@@ -467,8 +467,8 @@ static int session_look(void *arg, struct kbd_kernel *kernel)
 		return err;
 	if (kernel->id == daemon->conf.self.id)
 		return kbd_generations_judge(daemon->generations, kernel);
-	kbd_log_rarely("the broker has the logs of node %d, but this is node %d: it stays fenced", kernel->id,
-		       daemon->conf.self.id);
+	kbd_log_rarely("the broker has the logs of node %d, but this is node %d: it remains fenced",
+		       kernel->id, daemon->conf.self.id);
 	return -ENODEV;
 }
 
@@ -918,7 +918,7 @@ static bool stop_without_helper(struct kbd_daemon *daemon)
 
 	if (!lost)
 		return false;
-	kbd_log("stopping, because %s has ended and cannot be started again", lost);
+	kbd_log("stopping, because %s has exited and cannot be restarted", lost);
 	stop(daemon, 1);
 	return true;
 }

@@ -84,7 +84,8 @@ int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own, bool behind,
 	char lines[(1 + KBD_GENERATIONS_MAX) * LINE_SIZE + 1], *end = lines;
 	unsigned int i;
 
-	_Static_assert(sizeof(lines) <= KBD_OPENER_WRITE_MAX, "the helper takes all lines at once");
+	_Static_assert(sizeof(lines) <= KBD_OPENER_WRITE_MAX,
+		       "the helper accepts all lines in one write");
 	if (own) {
 		format_own(conf, own, behind, end);
 		end += LINE_SIZE;

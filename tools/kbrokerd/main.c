@@ -58,7 +58,7 @@ static const char usage[] =
 	"'kbroker cluster join' create the daemon's directory and start it.\n"
 	"\n"
 	"  -d, --dir DIR            the daemon's directory, with daemon.conf and secret\n"
-	"      --daemon             go to the background after the start, and log to DIR/log\n"
+	"      --daemon             run in the background after startup, and log to DIR/log\n"
 	"      --ask ADDRESS:PORT   ask the daemon at this address for the cluster's brokers and\n"
 	"                           daemons, and print them\n"
 	"      --cluster-id UUID    with --ask: the cluster's id\n"

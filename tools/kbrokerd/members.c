@@ -146,7 +146,7 @@ static bool transfer(struct kbd_daemon *daemon, bool any)
 		    (best.id < 0 || member.stored > best.stored))
 			best = member;
 	if (best.id >= 0 && !kbd_raft_transfer(daemon->raft, best.id))
-		kbd_log("handing the controller's role to daemon %d", best.id);
+		kbd_log("transferring the controller role to daemon %d", best.id);
 	return best.id >= 0;
 }
 
@@ -207,7 +207,8 @@ static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const ch
 			kbd_calls_refuse(daemon, call, EBUSY, "the cluster is still being created");
 		else
 			kbd_calls_refuse(daemon, call, EINVAL,
-					 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or give an IP address");
+					 "the cluster's level is too low for host names: "
+					 "run 'kbroker cluster upgrade', or specify an IP address");
 		return true;
 	}
 	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {
@@ -364,7 +365,7 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 		kbd_calls_refuse(daemon, call, EHOSTUNREACH, "that node's daemon does not answer, or lags behind");
 	} else {
 		if (!kbd_raft_transfer(daemon->raft, member.id))
-			kbd_log("handing the controller's role to daemon %d", member.id);
+			kbd_log("transferring the controller role to daemon %d", member.id);
 		return false;
 	}
 	return true;

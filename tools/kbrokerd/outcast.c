@@ -9,11 +9,13 @@
 #include "outcast.h"
 
 #define OLD_COPY \
-	"this daemon's log is an old copy, and no controller has let it join again: see OLD COPIES in kbrokerd(8)"
+	"this daemon's log is an old copy, and no controller has readmitted it: " \
+	"see OLD COPIES in kbrokerd(8)"
 #define DAMAGE \
-	"this daemon's log is damaged, and no controller has let it join again: start the other nodes, or see DAMAGED LOGS in kbrokerd(8)"
+	"this daemon's log is corrupt, and no controller has readmitted it: " \
+	"start the other nodes, or see CORRUPT LOGS in kbrokerd(8)"
 #define OTHER_HISTORY \
-	"this node has another history than the cluster, because it or the others have gone on " \
+	"this node has diverged from the cluster, because it or the other nodes continued " \
 	"from an old copy; it may have the only copy of some records: see RESTORED NODES in " \
 	"kbroker-cluster(8)"
 #define RESCUE	"'kbroker cluster rescue'; see OLD COPIES in kbrokerd(8)"
@@ -48,7 +50,8 @@ static void advise(char text[256], int len, const struct kbd_set *silent)
 
 	if (silent->count)
 		snprintf(text + len, 256 - len,
-			 "; start node%s %.24s, which may have newer records, or give %s up with %s",
+			 "; start node%s %.24s, which may have newer records, "
+			 "or abandon %s with %s",
 			 one ? "" : "s", kbd_set_text(silent, ids), one ? "it" : "them", RESCUE);
 	else
 		snprintf(text + len, 256 - len, "; if most nodes were restored, run %s", RESCUE);
@@ -121,7 +124,7 @@ void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)
 {
 	if (daemon->diverged)
 		return;
-	kbd_log("the daemon at %s has other committed entries than this one", address);
+	kbd_log("the daemon at %s has different committed entries than this one", address);
 	give_up(daemon, KBD_DIVERGED, OTHER_HISTORY);
 }
 

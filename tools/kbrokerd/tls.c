@@ -74,7 +74,7 @@ static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, 
 	gethostname(machine, sizeof(machine) - 1);
 	err = kbd_authority_issue(conf->self.cluster, conf->secret, conf->self.id, names, time(NULL), &issued);
 	if (err)
-		snprintf(why, KT_WHY_SIZE, "cannot make a certificate: %s", gnutls_strerror(err));
+		snprintf(why, KT_WHY_SIZE, "cannot create a certificate: %s", gnutls_strerror(err));
 	else
 		creds = kt_creds_make(&issued.node, &issued.authority, &files, why);
 	if (creds && saves && !save(conf->dir, KBD_TLS_AUTHORITY, &issued.authority, why))
@@ -110,7 +110,9 @@ static int get_creds(struct kbd_tls *tls, const struct kbd_conf *conf, bool save
 	*why = '\0';
 	kt_stamps_take(&files, tls->tried);
 	if (!tls->creds && kt_ktls_check()) {
-		snprintf(why, KT_WHY_SIZE, "this kernel cannot encrypt connections: it has no module tls (CONFIG_TLS)");
+		snprintf(why, KT_WHY_SIZE,
+			 "this kernel cannot encrypt connections: "
+			 "it has no tls module (CONFIG_TLS)");
 		return -1;
 	}
 	creds = own ? read_own(tls, conf, why) : issue(tls, conf, saves, why);

@@ -60,7 +60,7 @@ static bool is_welcome(struct kbd_daemon *daemon, const struct kbd_proved *peer)
 		return false;
 	if (!is_impostor(daemon, peer))
 		return true;
-	kbd_log_rarely("refused node %d: this daemon knows no such member at %s", peer->id,
+	kbd_log_rarely("refused node %d: there is no such member at %s", peer->id,
 		       kbd_is_address(peer->address) ? peer->address : "its address");
 	return false;
 }

@@ -44,11 +44,12 @@ const char *kbroker_strerror(int error)
 	case ETIMEDOUT:
 		return "no leader or coordinator has answered in time";
 	case ENOTRECOVERABLE:
-		return "this node has another history than its cluster, or is a copy of a node";
+		return "this node has diverged from its cluster, or is a copy of a node";
 	case ENOLINK:
 		return "fewer replicas are in sync than the topic requires";
 	case EAGAIN:
-		return "the partition has had no leader, too few replicas in sync, or no room for too long";
+		return "the partition has had no leader, too few replicas in sync, "
+		       "or no disk space for too long";
 	case EBADE:
 		return "the group does not order its jobs by key (share.order.by.key)";
 	case ENOSPC:

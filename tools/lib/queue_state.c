@@ -21,12 +21,12 @@ static const char *limit_of(const int64_t *figures)
 	int64_t failed = FIGURE(FAILED) + (FIGURE(WAITING_ROOM) < 0 ? FIGURE(DELAYED) : 0);
 
 	if (!FIGURE(ROOM) && failed > FIGURE(WORKING))
-		return "jobs that have failed fill share.partition.max.record.locks";
+		return "failed jobs have reached share.partition.max.record.locks";
 	if (FIGURE(WAITING_ROOM))
 		return NULL;
 	if (FIGURE(BLOCKED) > FIGURE(DELAYED))
-		return "jobs that wait for their keys fill share.partition.max.waiting";
-	return FIGURE(DELAYED) > 0 ? "delayed jobs fill share.partition.max.waiting" : NULL;
+		return "jobs that wait for their keys have reached share.partition.max.waiting";
+	return FIGURE(DELAYED) > 0 ? "delayed jobs have reached share.partition.max.waiting" : NULL;
 }
 
 bool kbl_queue_problem(const int64_t *figures, const char *dead_error,

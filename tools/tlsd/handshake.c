@@ -79,7 +79,8 @@ int kt_handshakes_init(void)
 
 	if (err >= 0)
 		return 0;
-	kt_log("GnuTLS does not support the ciphers that the kernel knows: %s", gnutls_strerror(err));
+	kt_log("GnuTLS does not support the ciphers that the kernel supports: %s",
+	       gnutls_strerror(err));
 	return -1;
 }
 
@@ -125,11 +126,11 @@ static const char *certificate_fault(const struct handshake *hs, gnutls_alert_de
 		{ GNUTLS_CERT_NOT_ACTIVATED, GNUTLS_A_CERTIFICATE_EXPIRED,
 		  "its certificate is not valid yet: compare the clocks of both machines" },
 		{ GNUTLS_CERT_REVOCATION_DATA_SUPERSEDED, GNUTLS_A_CERTIFICATE_UNKNOWN,
-		  "the revocation list of the authority is out of date" },
+		  "the CA's revocation list is out of date" },
 		{ GNUTLS_CERT_SIGNER_NOT_FOUND, GNUTLS_A_UNKNOWN_CA,
-		  "its certificate was not issued by an authority of this listener" },
+		  "its certificate was not issued by a CA that this listener trusts" },
 		{ GNUTLS_CERT_PURPOSE_MISMATCH, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
-		  "its certificate is not one for clients" },
+		  "its certificate is not valid for clients" },
 	};
 	size_t i;
 
@@ -211,7 +212,7 @@ static void fail(struct handshake *hs, int err)
 		refuse(hs, alert);
 		return;
 	case GNUTLS_E_FATAL_ALERT_RECEIVED:
-		snprintf(why, sizeof(why), "it has refused the handshake: %s",
+		snprintf(why, sizeof(why), "it refused the handshake: %s",
 			 gnutls_alert_get_name(hs->alert) ?: "an unknown alert");
 		/* A probe cancels the handshake once it has seen the certificate. */
 		if (hs->alert != GNUTLS_A_USER_CANCELED)

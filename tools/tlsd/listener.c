@@ -116,7 +116,7 @@ static void read_files(struct kt_listener *listener, bool again)
 	creds = kt_creds_load(&listener->files, why);
 	if (!creds && listener->creds) {
 		if (!again || strcmp(listener->kept, why))
-			kt_log("%s: keeping the present certificate: %s", listener->name, why);
+			kt_log("%s: keeping the current certificate: %s", listener->name, why);
 		strcpy(listener->kept, why);
 	} else if (!creds) {
 		strcpy(listener->kept, why);
@@ -138,7 +138,9 @@ static void open_listener(struct kt_listener *listener)
 	int err = kt_ktls_check();
 
 	if (err) {
-		explain(listener, "this kernel cannot encrypt connections: it has no module tls (CONFIG_TLS)");
+		explain(listener,
+			"this kernel cannot encrypt connections: "
+			"it has no tls module (CONFIG_TLS)");
 		return;
 	}
 	err = open_socket(listener);

@@ -29,7 +29,7 @@
 
 static struct kt_service service = {
 	.name = "tlsd",
-	.about = "Accepts the clients of the broker's TLS listeners and makes their handshakes.\n"
+	.about = "Accepts the clients of the broker's TLS listeners, and does their handshakes.\n"
 		 "'kbroker listener add --tls' starts it.\n",
 	.renew = true,
 };

@@ -18,7 +18,7 @@
 #define STEPS_MAX	200000
 #define HEAP_MAX	4096
 
-#define TOO_LONG	"the name that the rules make of its subject is too long"
+#define TOO_LONG	"the name that the rules derive from its subject is too long"
 #define UNDECIDED	"the rules cannot be applied to its subject: a pattern takes too long, or it is not UTF-8"
 
 /**
@@ -210,12 +210,13 @@ struct kt_rules *kt_rules_parse(const char *text, char why[KT_WHY_SIZE])
 				continue;
 			snprintf(fault, sizeof(fault), "a comma must follow it, not '%.20s'", text);
 		}
-		snprintf(why, KT_WHY_SIZE, "rule %u for principals is wrong: %s", count, fault);
+		snprintf(why, KT_WHY_SIZE, "principal mapping rule %u is invalid: %s",
+			 count, fault);
 		goto fail;
 	}
 	if (count)
 		return rules;
-	snprintf(why, KT_WHY_SIZE, "the rules for principals are empty");
+	snprintf(why, KT_WHY_SIZE, "the principal mapping rules are empty");
 fail:
 	kt_rules_free(rules);
 	return NULL;
@@ -305,7 +306,7 @@ static const char *apply_rule(const struct kt_rules *rules, const struct rule *r
 		return UNDECIDED;
 	if (name->len >= NAME_SIZE || (rule->letters && !change_case(rules, rule->letters, name->text)))
 		return TOO_LONG;
-	return name->len || !subject[0] ? NULL : "the rules make an empty name of its subject";
+	return name->len || !subject[0] ? NULL : "the rules map its subject to an empty name";
 }
 
 const char *kt_rules_apply(const struct kt_rules *rules, const char *subject, char name[KBROKER_SUBJECT_MAX + 1])
@@ -325,5 +326,5 @@ const char *kt_rules_apply(const struct kt_rules *rules, const char *subject, ch
 		if (applies)
 			return why;
 	}
-	return "no rule for principals matches its subject";
+	return "no principal mapping rule matches its subject";
 }

@@ -62,7 +62,7 @@ static bool check_audience(const json_t *claims, const char *expected, struct kt
 			return true;
 	if (!i)
 		return kt_refuse(verdict, "the token has no audience",
-				 "have the provider put '%s' into the claim 'aud'", expected);
+				 "configure the provider to put '%s' in the claim 'aud'", expected);
 	kt_refuse(verdict, "the token's audience is not in " KT_CONFIG "expected.audience",
 		  "the config has '%s', and the token has ", expected);
 	for (i = 0; (audience = nth_audience(claim, i)); i++)
@@ -131,7 +131,7 @@ static bool refuse_nameless(const json_t *claims, const char *wanted, struct kt_
 	size_t n = 0;
 
 	kt_refuse(verdict, "the token has no subject",
-		  KT_CONFIG "sub.claim.name is '%s', and the token has texts in ", wanted);
+		  KT_CONFIG "sub.claim.name is '%s', and the token's string claims are ", wanted);
 	json_object_foreach((json_t *)claims, name, value)
 		if (json_string_length(value))
 			kt_refuse_add(verdict, n++, name);
@@ -154,7 +154,8 @@ bool kt_claims_name(const json_t *claims, const struct kt_settings *settings, co
 	stpcpy(stpcpy(name, settings->prefix), subject);
 	if (has_control(name) || *subject == ' ' || name[len - 1] == ' ')
 		return kt_refuse(verdict,
-				 "the token's subject has control characters, or spaces at an end",
+				 "the token's subject has control characters, "
+				 "or leading or trailing spaces",
 				 "the name would be '%s'", name);
 	if (!strcmp(name, "ANONYMOUS") || !strcmp(name, "*"))
 		return kt_refuse(verdict, "the token's subject is a reserved name",

@@ -55,7 +55,8 @@ static int read_settings(char **configs, struct kt_settings *settings)
 	if (err && settings->broker[0])
 		return fail(1, "cannot read the configs: %s", kb_nl_reason(&nl, err, reason));
 	if (err && !*configs)
-		return fail(1, "no broker is running: start it, or give its configs with --config");
+		return fail(1,
+			    "no broker is running: start it, or specify its configs with --config");
 	for (; *configs; configs++) {
 		value = *configs;
 		strsep(&value, "=");

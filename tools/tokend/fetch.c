@@ -138,7 +138,7 @@ static bool download(struct fetch *fetch, atomic_bool *cancelled)
 	if (code == CURLE_SSL_CACERT_BADFILE && *ca_file)
 		return fail(fetch, "%s has no certificates in PEM format and UTF-8", ca_file);
 	if (code == CURLE_PEER_FAILED_VERIFICATION && !*ca_file)
-		return fail(fetch, "%s; name a private authority in %s", error,
+		return fail(fetch, "%s; specify a private CA in %s", error,
 			    KT_CONFIG "jwks.endpoint.ca.file");
 	if (code)
 		return fail(fetch, "%s", *error ? error : curl_easy_strerror(code));
@@ -153,7 +153,7 @@ static json_t *parse(struct fetch *fetch)
 	json_t *keys = kt_jwks_keys(set);
 
 	if (!keys && *kt_json_text(set, "jwks_uri"))
-		fail(fetch, "this describes the provider, whose keys are at %s",
+		fail(fetch, "this is the provider's discovery document; its keys are at %s",
 		     kt_json_text(set, "jwks_uri"));
 	else if (!keys)
 		fail(fetch, "this is not a key set, which is JSON with the array 'keys'");

@@ -116,7 +116,7 @@ static void note_failure(const char *problem)
 {
 	ring.tried_ms = kt_now_ms();
 	if (!ring.backoff_ms || ring.tried_ms - ring.logged_ms >= LOG_PAUSE_MS) {
-		kt_log("%s; %s", problem, kt_keys_get() ? "logins go on with the last keys" :
+		kt_log("%s; %s", problem, kt_keys_get() ? "logins continue with the last keys" :
 		       "nobody can log in with a token");
 		ring.logged_ms = ring.tried_ms;
 	}
@@ -136,7 +136,8 @@ static void note_keys(json_t *keys)
 		return;
 	}
 	if (changed)
-		kt_log("got the keys from %s: %u for signatures", settings.origin.url, ring.usable);
+		kt_log("fetched the keys from %s: %u for signatures",
+		       settings.origin.url, ring.usable);
 	ring.number = fetch.number;
 	ring.tried_ms = kt_now_ms();
 	ring.backoff_ms = 0;
@@ -151,7 +152,7 @@ static void begin_fetch(void)
 	fetch.cancelled = false;
 	fetch.runs = !pthread_create(&fetch.thread, NULL, fetch_keys, NULL);
 	if (!fetch.runs)
-		note_failure("cannot start the thread that gets the keys");
+		note_failure("cannot start the thread that fetches the keys");
 }
 
 static void end_fetch(void)

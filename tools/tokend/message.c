@@ -53,11 +53,11 @@ static const char *take_pair(struct rest pair, struct kt_message *message)
 	if (message->token)
 		return "the client's message has two tokens";
 	if (!skip(&pair, "Bearer "))
-		return "the client's token is not of the scheme Bearer";
+		return "the client's token does not use the Bearer scheme";
 	while (skip(&pair, " "))
 		;
 	if (skip(&pair, "Bearer "))
-		return "the client's token begins with the word Bearer, which is no part of it";
+		return "the client's token begins with the word Bearer, which is not part of it";
 	/* A token from a file often has a line break. */
 	while (pair.end > pair.at && isspace((unsigned char)pair.end[-1]))
 		pair.end--;

@@ -38,7 +38,7 @@ static const char *set_number(int64_t *number, const char *value)
 	*number = strtoll(value, &end, 10);
 	if (*number > NUMBER_MAX)
 		*number = NUMBER_MAX;
-	return end == value || *end || *number < 0 ? "must be a number from 0 on" : NULL;
+	return end == value || *end || *number < 0 ? "must be a non-negative number" : NULL;
 }
 
 const char *kt_settings_set(struct kt_settings *settings, const char *name, const char *value)

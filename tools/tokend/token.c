@@ -49,11 +49,12 @@ static bool check_header(const json_t *header, struct kt_verdict *verdict)
 
 	if (!kt_algorithm_is_known(algorithm))
 		return kt_refuse(verdict, "the token's algorithm is not accepted",
-				 "it is '%s', and the broker takes " KT_ALGORITHMS, algorithm);
+				 "it is '%s', and the broker accepts " KT_ALGORITHMS, algorithm);
 	if (json_object_get(header, "crit"))
 		return kt_refuse(verdict, "the token requires an extension",
-				 "its header has 'crit', and the broker knows no extensions");
-	return !id || json_is_string(id) || kt_refuse(verdict, MALFORMED, "its 'kid' is no text");
+				 "its header has 'crit', and the broker supports no extensions");
+	return !id || json_is_string(id) || kt_refuse(verdict, MALFORMED,
+						      "its 'kid' is not a string");
 }
 
 static void ignore_error(void *arg, const char *file, int line, uint64_t err, const char *fmt,
@@ -114,7 +115,8 @@ static bool check_signature(const json_t *jws, const json_t *header, const json_
 	if (!tries)
 		return kt_refuse(verdict, misfit, "it names %s and the key '%s'", algorithm, id);
 	return kt_refuse(verdict, "the token's signature is wrong",
-			 "the token was cut or changed, or the key '%s' has not signed it", id);
+			 "the token was truncated or changed, or the key '%s' has not signed it",
+			 id);
 }
 
 void kt_token_check(const struct kt_message *message, const struct kt_settings *settings,

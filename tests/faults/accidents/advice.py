@@ -172,7 +172,7 @@ class Operator:
             self.story.tell(machine, ("cluster", "status"), done)
             if "RESTORED NODES" in done.said:
                 self.give_up_history(machine)
-            elif "with other directories" in done.said:
+            elif "with different directories" in done.said:
                 self.replace_disk(machine)
             elif "has moved here" in done.said:
                 self.announce(machine)

@@ -455,7 +455,7 @@ class Story(BackupSteps, MirrorSteps, SickSteps, WorkerSteps):
         self.join(new, self.controlled(), "--id", node)
         machine.do("cluster", "start")
         said = machine.do("cluster", "status", "--check").said
-        if "with other directories" not in said:
+        if "with different directories" not in said:
             raise Broken(5, f"the old machine says: {said}")
         machine.reset()
 

@@ -156,7 +156,7 @@ def story(nodes):
         restart_with_file(node)
     told("at level 5 clients are sent to the first listeners", [OUTSIDE[1]], FIRST | {1: OUTSIDE[1]})
     told("those with TLS with their own port", [SECURE[1]], {n: (FIRST[n][0], 9201) for n in IDS} | {1: SECURE[1]})
-    say(comes_true(lambda: "until 'kbroker cluster upgrade'" in one.daemon_log()), "and the daemon says so")
+    say(comes_true(lambda: "run 'kbroker cluster upgrade' to let" in one.daemon_log()), "and the daemon says so")
     one.run("cluster", "upgrade", "--daemon-dir", one.daemon_dir)
     for name, addresses in ("OUTSIDE", OUTSIDE), ("SECURE", SECURE), ("INSIDE", FIRST):
         told(f"at level 6 each broker names the listeners {name} to their clients", addresses.values(), addresses)

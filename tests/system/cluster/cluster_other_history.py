@@ -11,7 +11,7 @@ from device_lib import kbroker
 from tap import equal, say
 from waits import comes_true, wait_for
 
-CAUSE = "another history"
+CAUSE = "has diverged from"
 
 
 def stop(node):

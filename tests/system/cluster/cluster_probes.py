@@ -138,7 +138,7 @@ def link(name, asked, node, pattern):
 
 def stops(asked, node):
     node.drive.freeze()
-    names("a frozen disk", asked, node, "disk", "does not end")
+    names("a frozen disk", asked, node, "disk", "does not complete")
     node.process.send_signal(signal.SIGTERM)
     say(comes_true(lambda: node.process.poll() == 0), "the daemon stops while its probe hangs")
     node.drive.resume()

@@ -118,7 +118,7 @@ def copy_of_earlier_run(nodes):
     say(stays_leaderless([two, three], "earlier"), "a copy of an earlier run elects no leader")
     for node in (two, three):
         said = status(node)
-        say("start node 1," in said and "give it up with 'kbroker cluster rescue'" in said,
+        say("start node 1," in said and "abandon it with 'kbroker cluster rescue'" in said,
             f"node {node.id} names the absent node, and the command that gives it up")
     began = time.monotonic()
     say("node 3 cannot vote" in status(two), "the other node names the restored one")

@@ -175,10 +175,10 @@ def issue(name, address, purposes="serverAuth, clientAuth", **more):
 
 def bad_certificates(node):
     tls_lib.authority("other")
-    for why, options in (("is not for the node's address: it needs subjectAltName=IP:10.99.0.1", issue("far", "10.99.0.9")),
+    for why, options in (("is not valid for the node's address: it needs subjectAltName=IP:10.99.0.1", issue("far", "10.99.0.9")),
                          ("expired on", issue("old", node.address, days=-1)),
-                         ("is not one for both servers and clients", issue("half", node.address, "serverAuth")),
-                         ("was not issued by an authority", issue("alien", node.address, issuer="other")),
+                         ("is not valid for both servers and clients", issue("half", node.address, "serverAuth")),
+                         ("was not issued by a CA", issue("alien", node.address, issuer="other")),
                          ("cannot read .*missing.pem", ("--certificate", path("missing.pem")))):
         say(refused(node, why, "tls", "required", *options, "--ca", path("ca.pem"), "--force"), f"refused: {why}")
     say(refused(node, "--certificate needs --ca", "tls", "required", *issue("node1", node.address)), "a certificate needs its authority")
@@ -189,8 +189,8 @@ def own_certificates(nodes, producer):
     bad_certificates(nodes[0])
     files = [issue(f"node{node.id}", node.address) for node in nodes]
     write(path("both.pem"), read(path("ca.pem")) + read(f"{nodes[0].daemon_dir}/tls-ca.pem"))
-    say(refused(nodes[0], "would not reach node [23] .*it has refused the handshake", "tls", "required", *files[0], "--ca", path("both.pem")) and
-        logs(nodes[1], "refused 10.99.0.1: its certificate was not issued by an authority"), "others must trust an authority first")
+    say(refused(nodes[0], "would not reach node [23] .*it refused the TLS handshake", "tls", "required", *files[0], "--ca", path("both.pem")) and
+        logs(nodes[1], "refused 10.99.0.1: its certificate was not issued by a CA"), "others must trust an authority first")
     for node in nodes:
         set_tls(node, "required", "--ca", path("ca.pem"))
     for node, own in zip(nodes, files):
@@ -219,8 +219,8 @@ def own_certificates(nodes, producer):
     say(logs(nodes[2], "cannot renew the certificate: the certificate in .*node3.pem was revoked"), "its own node says so")
     nodes[2].kill_daemon()
     nodes[2].start_daemon()
-    say(comes_true(lambda: "its log says why" in shown(nodes[0]).get(3, {}).get("message", "")) and
-        logs(nodes[2], "refused 10.99.0.1: this node has no certificate"), "also after a restart, and others are told to look there")
+    say(comes_true(lambda: "its log has the reason" in shown(nodes[0]).get(3, {}).get("message", "")) and
+        logs(nodes[2], "refused 10.99.0.1: this node has no usable certificate"), "also after a restart, and others are told to look there")
     tls_lib.certificate("node3", "node3")
     say(all_are(nodes, "required") and producer.writes(), "until it has another one")
 
@@ -235,7 +235,7 @@ def impostor(nodes):
     write(name, good.replace("node.id=3", "node.id=2").replace(f"broker={node.name}", "witness=1"))
     write(f"{node.daemon_dir}/joined", read(f"{nodes[1].daemon_dir}/joined"))
     node.start_daemon()
-    say(logs(nodes[0], "refused node 2: this daemon knows no such member"), "a node cannot be another one")
+    say(logs(nodes[0], "refused node 2: there is no such member"), "a node cannot be another one")
     node.kill_daemon()
     shutil.rmtree(node.daemon_dir)
     os.rename(f"{node.daemon_dir}.kept", node.daemon_dir)

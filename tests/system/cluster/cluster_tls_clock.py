@@ -50,7 +50,7 @@ def wrong_clock(nodes, producer, days, text):
         say(comes_true(lambda: any(text in node.daemon_log() for node in nodes[:2])),
             "a daemon that needs a new connection logs the same")
         # Both rounds cause the same line, which a daemon repeats only after a minute.
-        alert = re.compile("has refused the handshake.*: Certificate is expired")
+        alert = re.compile("refused the TLS handshake.*: Certificate is expired")
         say(comes_true(lambda: alert.search(nodes[2].daemon_log(), before), 120),
             "the other end logs the alert")
     say(all_are(nodes, "required"), "with the right clock all nodes are reached again")

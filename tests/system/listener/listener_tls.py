@@ -121,7 +121,7 @@ def renewal(daemon):
     say(ask(old), "old ones go on")
     os.rename(path("server.key"), path("server.kept"))
     daemon.renew()
-    say(logged("keeping the present certificate"), "a key that is missing for a while does no harm", log_text())
+    say(logged("keeping the current certificate"), "a key that is missing for a while does no harm", log_text())
     say(ask(Client(PORT)), "the present one is used")
     os.rename(path("server.kept"), path("server.key"))
     return old

@@ -35,7 +35,7 @@ def files():
     certificate("expired", "server", days=-1)
     shutil.copy(path("server.key"), path("open.key"))
     os.chmod(path("open.key"), 0o644)
-    for name, key, text in (("expired", None, "expired on"), ("server", "open", "everybody can read the private key"),
+    for name, key, text in (("expired", None, "expired on"), ("server", "open", "all users can read the private key"),
                             ("server", "expired", "does not belong to the certificate"), ("server", "none", "No such file"),
                             ("none", "server", "No such file"), ("config", "server", "No such file")):
         out = add(9093, name, key)
@@ -77,8 +77,8 @@ def clients():
     served = []
     equal("a client with a certificate", try_client(9094, "alice", served), None)
     say("CN=alice,O=Example" in kbroker("connection", "list"), "the list of connections has its subject")
-    for name, alert, text in (("late", "expired", "certificate has expired"), ("stranger", "unknown ca", "not issued by an authority"),
-                              ("wrong", "unsupported certificate", "not one for clients"), (None, "required", "sent no certificate")):
+    for name, alert, text in (("late", "expired", "certificate has expired"), ("stranger", "unknown ca", "not issued by a CA"),
+                              ("wrong", "unsupported certificate", "not valid for clients"), (None, "required", "sent no certificate")):
         why = try_client(9094, name) or "served"
         say(alert in why.lower().replace("_", " "), f"{name}: the client hears: {alert}", why)
         say(logged(text), f"{name}: the daemon says: {text}", log_text())
@@ -102,7 +102,7 @@ def rules():
     certificate("Carol", "client", subject="/O=Example/CN=Carol")
     certificate("dave", "client", subject="/O=Other/CN=dave")
     out = add(9097, "server", None, "--client-ca", path("ca.pem"), "--principal-rules", "DEFAULT,RULE:(/x/")
-    say("rule 2 for principals is wrong: missing closing parenthesis" in out, "a wrong rule", out)
+    say("rule 2 is invalid: missing closing parenthesis" in out, "a wrong rule", out)
     out = add(9097, "server", None, "--principal-rules", "DEFAULT")
     say("needs --client-ca" in out, "rules without authorities", out)
     equal("without rules the principal is the subject", principal(9094, "Carol"), "User:CN=Carol,O=Example")
@@ -110,7 +110,7 @@ def rules():
     equal("a rule makes another one", principal(9097, "Carol"), "User:carol")
     why = principal(9097, "dave")
     say("access denied" in why, "a client that no rule matches is refused", why)
-    say(logged("no rule for principals matches its subject: CN=dave,O=Other"), "and the daemon says why", log_text())
+    say(logged("no principal mapping rule matches its subject: CN=dave,O=Other"), "and the daemon says why", log_text())
     kbroker("acl", "add", "carol", "write", "topic:rules")
     topic("rules")
     kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")

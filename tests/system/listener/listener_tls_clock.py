@@ -62,7 +62,7 @@ def clients():
                                version, "-attime", str(int(time.time()) + days * DAY)), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=120, check=False)
         say(done.returncode and text in done.stderr, f"a client whose clock is {days} days off says: {text}", done.stderr)
-        say(comes_true(lambda at=before, alert=alert: f"it has refused the handshake: {alert}" in log_text()[at:]),
+        say(comes_true(lambda at=before, alert=alert: f"it refused the handshake: {alert}" in log_text()[at:]),
             f"{version}: the daemon logs the client's alert", log_text())
 
 
@@ -71,7 +71,7 @@ def renewal(daemon):
     for kind in ("key", "pem"):
         os.rename(path(f"early.{kind}"), path(f"server.{kind}"))
     daemon.renew()
-    say(logged(f"{PORT}: keeping the present certificate: {TOO_EARLY}"), "a renewed certificate is not used too early", log_text())
+    say(logged(f"{PORT}: keeping the current certificate: {TOO_EARLY}"), "a renewed certificate is not used too early", log_text())
     equal("clients get the present one", subject(), "server")
     said = log_text().count(f"{PORT}: keeping")
     # nothing shows that the daemon has looked again, which it does every ten seconds

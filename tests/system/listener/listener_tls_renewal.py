@@ -64,10 +64,10 @@ def have(writers, number):
 def renew(daemon, writers, number):
     """The daemon also looks between the two files, when the key does not belong to the certificate."""
     certificate("next", "server", subject=f"/CN={number}")
-    refusals = log_text().count("keeping the present certificate")
+    refusals = log_text().count("keeping the current certificate")
     os.rename(path("next.key"), path("server.key"))
     daemon.renew()
-    kept = comes_true(lambda: log_text().count("keeping the present certificate") > refusals) and go_on(writers)
+    kept = comes_true(lambda: log_text().count("keeping the current certificate") > refusals) and go_on(writers)
     begun = Handshake(PORT, context(), number % 3, 5)
     os.rename(path("next.pem"), path("server.pem"))
     daemon.renew()

@@ -192,7 +192,7 @@ def queues():
         with worker.poll(LONG) as job:
             equal("it was not accepted", (job.text, job.attempt), ("job", 3))
             job.renew()
-        with raises("a job has one answer", RuntimeError, "answered already"):
+        with raises("a job has one answer", RuntimeError, "already answered"):
             job.retry()
         worker.commit()
     put("q", "later", "slow")

@@ -102,7 +102,7 @@ def settings():
     status, text = check(b'sasl.jaas.config=a.OAuthBearerLoginModule required extension_logicalCluster="lkc-1" other="sesame";')
     say("built without OIDC" in text if status else "does not use other of sasl.jaas.config\n" in text,
         "client's settings: OAuth's extensions are translated, unless librdkafka lacks them", text)
-    for server, words in ("me:sesame@host", "takes no user or password"), ("SSL://host:1", "as HOST:PORT"), ("host:99999", "is not HOST:PORT"):
+    for server, words in ("me:sesame@host", "does not accept a user or password"), ("SSL://host:1", "as HOST:PORT"), ("host:99999", "is not HOST:PORT"):
         status, text = here.attempt("mirror", "--from", server)
         say(status == 2 and words in text and "sesame" not in text, f"--from: {words}", text)
 
@@ -113,7 +113,7 @@ def follows(mirror):
           [here.config("orders", name) for name in ("retention.ms", "max.message.bytes", "mirror.source")], ["-1", "3000000", "old"])
     say(mirror.says("are not copied: flush.policy"), "a remark names those that are left out", mirror.log())
     say(here.attempt("produce", "orders", text="x\n")[0], "producers are refused")
-    say(comes_true(lambda: "is no mirror" in mirror.stopped("taken")) and here.ranges("taken") == [(0, 0)],
+    say(comes_true(lambda: "is not a mirror" in mirror.stopped("taken")) and here.ranges("taken") == [(0, 0)],
         "a local topic of the same name is named, and left alone", mirror.log())
     equal("an excluded topic is left out", here.ranges("private"), None)
     status, text = here.attempt("mirror", "run", "old")
@@ -248,7 +248,7 @@ def promotes(mirror):
     there.write("fresh", ["too late", "and more"])
     say(mirror.says("topic fresh was promoted") and here.records("fresh")[-1]["payload"] == "mine",
         "producers can write, and the mirror leaves the topic alone", mirror.log())
-    say(comes_true(lambda: "since got offsets 7 to 8" in mirror.stopped("fresh")), "it reports what the source still gets", mirror.log())
+    say(comes_true(lambda: "since received offsets 7 to 8" in mirror.stopped("fresh")), "it reports what the source still gets", mirror.log())
     mirror.stop()
     there.write("late", ["while it was stopped"])
     here.run("partition", "delete-records", "late", "--offset", "95")

@@ -44,7 +44,7 @@ def before():
     there.commit("readers", "orders", 7)
     there.commit("others", "orders", 1)
     result = check(*DEFINITION, "--check")
-    lists("a check names what will be copied, and what is left out", result, 3, "behind: topic orders is not here yet",
+    lists("a check names what will be copied, and what is left out", result, 3, "behind: topic orders does not exist here yet",
           "patterns: private", "offsets of these groups: readers", "by --groups: others", "are not copied: flush.policy",
           "--compression zstd is advisable")
     equal("it changes nothing", (here.ranges("orders"), here.json("mirror", "list")), (None, []))
@@ -123,7 +123,7 @@ def acls():
                    "Quota configs for ip '10.1.1.1' are connection_creation_rate=6.0\n"
                    "SCRAM credential configs for user-principal 'dave' are SCRAM-SHA-256=iterations=4096\n")
     lists("quotas can come from a file, and a local one is not replaced", check("--name", "old", "--acls", "--quotas", file.name), 1,
-          "connection_creation_rate of ip '10.1.1.1' has another value", "'dave'")
+          "connection_creation_rate of ip '10.1.1.1' differs from the source's", "'dave'")
     say("CN=a, O=b\tc\t" in here.run("quota", "list"), "the file's other quota is here", here.run("quota", "list"))
 
 

@@ -115,7 +115,7 @@ def accidents(mirror):
           (here.config("reborn", "cleanup.policy"), here.ranges("reborn"), "differs" in mirror.stopped("reborn")), ("compact", [(0, 20)], True))
     equal("nor does one that cannot be compared", (here.config("overgrown", "retention.ms"), here.ranges("overgrown")), ("-1", [(0, 20)]))
     status, text = here.attempt("mirror", "promote", "overgrown", "--timeout", "1min")
-    say(status == 1 and "may be of an earlier topic" in text, "which a promotion names", text)
+    say(status == 1 and "may belong to an earlier topic" in text, "which a promotion names", text)
     here.run("partition", "delete-records", "overgrown", "--offset", "10")
     say(comes_true(lambda: (here.config("overgrown", "retention.ms"), here.ranges("overgrown")) == ("3600000", [(15, 20)])),
         "until the user gives up its old records", mirror.log())
@@ -154,7 +154,7 @@ def without_notes(mirror):
     os.makedirs(f"{folder}/full.source.new")
     mirror = Mirror(here, "full", "--from", TARGET, "--name", "full", "unnoted")
     processes.append(mirror.process)
-    say(mirror.says("until it can note") and here.ranges("unnoted") is None, "a mirror copies nothing before it has noted its source", mirror.log())
+    say(mirror.says("until it can save") and here.ranges("unnoted") is None, "a mirror copies nothing before it has noted its source", mirror.log())
     os.rmdir(f"{folder}/full.source.new")
     say(comes_true(lambda: here.ranges("unnoted")), "and begins when it can", mirror.log())
     mirror.stop()
@@ -170,7 +170,7 @@ def other_clusters(mirror):
     there.write("emptied", range(20))
     purge("emptied", 20)
     mirror.start()
-    say(mirror.says("but the topics are copies from") and here.ranges("stranger") is None and here.ranges("emptied") == [(15, 20)],
+    say(mirror.says("but the topics were copied from") and here.ranges("stranger") is None and here.ranges("emptied") == [(15, 20)],
         "a mirror takes nothing from another cluster at the source's address", mirror.log())
     mirror.stop()
     there.run("broker", "stop")
@@ -178,7 +178,7 @@ def other_clusters(mirror):
     try:
         here.run("listener", "add", TARGET)
         status, text = here.attempt("mirror", "promote", "plain", "--timeout", "1min")
-        say(status == 1 and "leads to this broker itself" in text, "a promotion does not ask the broker itself", text)
+        say(status == 1 and "is this broker itself" in text, "a promotion does not ask the broker itself", text)
     finally:
         subprocess.run(("ip", "address", "del", TARGET.split(":")[0] + "/32", "dev", "lo"), check=True)
 

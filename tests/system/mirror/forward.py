@@ -55,7 +55,7 @@ def the_page():
             process.send_signal(signal.SIGINT)
             equal("and ends with Ctrl-C", process.wait(), 0)
     again = subprocess.run(("kbroker", "mirror", "run", "hub"), capture_output=True, text=True, check=False)
-    say(again.returncode == 1 and "runs already" in again.stderr, "a second process of a mirror is refused", again.stderr)
+    say(again.returncode == 1 and "is already running" in again.stderr, "a second process of a mirror is refused", again.stderr)
     process.kill()
     process.wait()
     equal("a mirror that was killed shows as not running, without a lag", [listed("hub")[key] for key in ("state", "lag_records")],

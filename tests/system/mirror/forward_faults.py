@@ -87,7 +87,7 @@ def local_broker(mirror):
     restart("--crash")
     lines(path, 100, 7)
     mirror.soon("the new records of a log that was cut are forwarded, and the cut is reported",
-                lambda: numbers("t.local") == [*range(10), *range(100, 107)] and "cut at offset 5" in mirror.log())
+                lambda: numbers("t.local") == [*range(10), *range(100, 107)] and "truncated at offset 5" in mirror.log())
     mirror.soon("and it is not stopped any longer", lambda: not mirror.part("t.local")["stopped"])
 
 
@@ -141,7 +141,7 @@ def retention_by_size(mirror):
     for number in range(18, 40):
         lines(path, number, 1, 10000)
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=200")
-    mirror.soon("the loss is reported while the link is down", lambda: "were removed while the link is down" in mirror.log())
+    mirror.soon("the loss is reported while the link is down", lambda: "were removed while the link was down" in mirror.log())
     start_hub()
     mirror.soon("the rest follows", lambda: numbers("t.bytes")[-1] == 39)
     first = numbers("t.bytes")[1]
@@ -163,7 +163,7 @@ def wrong_targets():
     mirror.stop()
     hub("topic", "create", "other", "--config", "mirror.source=elsewhere")
     mirror = Forwarder("other", "other", "--id", "other")
-    mirror.soon("a target's topic that is a mirror stops the partition", lambda: "promoted" in (mirror.part("other").get("stopped") or ""))
+    mirror.soon("a target's topic that is a mirror stops the partition", lambda: "promote it" in (mirror.part("other").get("stopped") or ""))
     mirror.stop()
     say("mirror" in hub("topic", "list").split("other\t")[-1].split("\n")[0], "topic list marks a mirror", hub("topic", "list"))
     refusal = subprocess.run(("kbroker", "--netns", "hub", "--broker", "hub", "produce", "other"), input="x\n", text=True,

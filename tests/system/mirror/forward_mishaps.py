@@ -50,7 +50,7 @@ def replaced():
     write(there, "trimmed", 0, 20, "other")
     there.run("partition", "delete-records", "trimmed", "--offset", "10")
     replace("running")
-    say(comes_true(lambda: "created again" in stopped(mirror, "running"), LOOK), "a topic that was replaced by a longer one stops", mirror.log())
+    say(comes_true(lambda: "recreated" in stopped(mirror, "running"), LOOK), "a topic that was replaced by a longer one stops", mirror.log())
     mirror.stop()
     replace("resting")
     mirror.start()

@@ -43,7 +43,7 @@ def configs():
     equal("a new topic gets the local configs", [there.config("t.archive", name) for name in ("retention.ms", "segment.ms")], ["-1", "7200000"])
     say(there.config("t.small", "retention.bytes") == "-1" and "type=LogAppendTime, retention.bytes=100000, retention.ms=3600000" in mirror.log(),
         "but none that would remove or restamp records, and these are named", mirror.log())
-    stops(mirror, "a partition stops before a record that the target's retention would remove", "t.existing", "offset 1 at once")
+    stops(mirror, "a partition stops before a record that the target's retention would remove", "t.existing", "offset 1 immediately")
     there.run("topic", "alter", "t.existing", "--config", "retention.ms=-1")
     mirror.has_all("and goes on when the target keeps it", "t.existing")
     return mirror
@@ -84,7 +84,7 @@ def unknown_retention():
     equal("and gets one warning", mirror.log().count("does not show the configs of topic u.hidden"), 1)
     stops(mirror, "a topic waits while the first request for its configs fails", "u.failing", "does not send the configs")
     proxy.failing = None
-    stops(mirror, "and is then guarded against the target's retention", "u.failing", "offset 0 at once")
+    stops(mirror, "and is then guarded against the target's retention", "u.failing", "offset 0 immediately")
     equal("so the target has not got the old record", there.ranges("u.failing"), [(0, 0)])
     mirror.stop()
 

@@ -61,7 +61,7 @@ def notes():
         surveys()
         mirror.stop()
         equal(f"it keeps the records that only it has if its notes are {name}",
-              (here.ranges("t")[0][0], "keeps its" in mirror.log(), "damaged" in mirror.log()),
+              (here.ranges("t")[0][0], "keeps its" in mirror.log(), "corrupt" in mirror.log()),
               (0, True, bool(text)))
 
 
@@ -79,7 +79,7 @@ def forwarder():
         wait_for(lambda: mirror.status()["state"] == "up")
         mirror.stop()
         equal(f"a forwarder knows {'wrong' if damaged else 'intact'} positions",
-              "is damaged" in mirror.log(), damaged)
+              "is corrupt" in mirror.log(), damaged)
     saved = pathlib.Path("/etc/kbroker/mirrors/out.conf")
     text = saved.read_bytes()
     for name, size in ("its topics", text.index(b"topics=")), ("the port", text.rindex(b":")):
@@ -103,7 +103,7 @@ def source():
     start_hub()
     there.create("theirs")
     mirror = start()
-    wait_for(lambda: "are copies from" in mirror.log() or here.ranges("theirs"))
+    wait_for(lambda: "were copied from" in mirror.log() or here.ranges("theirs"))
     equal("without that file, another cluster is still refused", here.ranges("theirs"), None)
     mirror.stop()
 

@@ -45,7 +45,7 @@ def following():
     mirror.start()
     processes.append(mirror.process)
     for topic in topics[:2]:
-        say(comes_true(lambda: "created again" in mirror.stopped(topic)) and
+        say(comes_true(lambda: "recreated" in mirror.stopped(topic)) and
             here.ranges(topic) == [(0, 3)], f"{topic}: a new topic is not followed", mirror.log())
     say(comes_true(lambda: here.ranges("restored") == [(0, 4)]), "one with the same records is",
         mirror.log())
@@ -81,7 +81,7 @@ def forwarding(name, target, *login):
     mirror.start()
     for topic in (other,) if login else (other, trimmed):
         mirror.soon(f"{topic}: a new topic with old timestamps stops",
-                    lambda: "created again" in (mirror.part(topic).get("stopped") or ""))
+                    lambda: "recreated" in (mirror.part(topic).get("stopped") or ""))
     mirror.has_all("one with the same records goes on", same)
     mirror.stop()
     mirror = Forwarder(*argv, "--resend", target=target)

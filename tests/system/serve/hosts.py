@@ -54,7 +54,7 @@ def leaders_told(client):
 def stop_leader(nodes):
     """Stops the leader of t/0 as the controller, starts it again, and returns what it gave up."""
     def hand_overs():
-        return leader.exec("grep", "-c", "handing the", "/var/lib/kbroker/daemon1/log")[1]
+        return leader.exec("grep", "-c", "transferring the", "/var/lib/kbroker/daemon1/log")[1]
 
     number = wait_for(lambda: max(nodes[0].partition()["leader"], 0), PATIENCE)
     leader = nodes[number - 1]

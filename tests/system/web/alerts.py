@@ -100,7 +100,7 @@ def sick_disk(one, two, monitor):
                                     if each["kind"] == "disk_failed"])
         equal("the metrics name a sick node, the probe and its error",
               (labels["node"], labels["probe"], labels["error"]),
-              ("2", "disk", "a synced write does not end"))
+              ("2", "disk", "a synced write does not complete"))
         for name, text in ("the page", monitor.notices()), ("top", one.run("top", "--json")):
             say("The disk of node 2 hangs: a synced write in" in text, f"so does {name}", text)
     finally:

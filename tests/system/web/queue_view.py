@@ -123,7 +123,7 @@ def stuck(name):
         worker.ack(RELEASE, job, HOUR_MS)
         worker.ack(RELEASE, worker.take(), HOUR_MS)
         text = kbroker("group", "describe", name)
-        say("delayed jobs fill share.partition.max.waiting" in text, "a partition that is full of delayed jobs is stuck", text)
+        say("delayed jobs have reached share.partition.max.waiting" in text, "a partition that is full of delayed jobs is stuck", text)
         say(DEAD + "auto.create.topics.enable" in text and described(name)["configs"], "the configs are shown", text)
 
 

@@ -77,7 +77,7 @@ static const char *receive_response(struct kt_conn *conn)
 	memcpy(&len, response, sizeof(len));
 	len = ntohl(len) - sizeof(success);
 	if (len > sizeof(response) || memcmp(response + sizeof(len), success, sizeof(success)))
-		return "the response is not a broker's";
+		return "the response is not a Kafka response";
 	return kt_conn_receive(conn, response, len);
 }
 

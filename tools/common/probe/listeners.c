@@ -11,7 +11,7 @@
 
 /* The probes leave at least this many connections to clients. */
 #define SPARE_CONNECTIONS	8
-#define CROWDED			"the broker is near its limit of connections"
+#define CROWDED			"the broker is near its connection limit"
 
 /**
  * struct listener - a listener and its try

@@ -23,7 +23,7 @@ if [ -n "${NODE:-}" ]; then
 	if [ -n "$zone" ]; then
 		options+=(--rack "$zone")
 	else
-		echo "warning: Kubernetes has not told this pod its zone, so replicas may" \
+		echo "warning: the zone of this pod is unknown, so replicas may" \
 			"share one; add the node $NODE to the value zones.nodes" >&2
 	fi
 fi

@@ -34,7 +34,8 @@ update()
 	elif ((${partitions:-0} > present)); then
 		admin kafka-topics --alter --topic "$name" --partitions "$partitions"
 	elif ((${partitions:-$present} < present)); then
-		echo "warning: topic $name keeps its $present partitions" >&2
+		echo "warning: topic $name keeps its $present partitions, because their number" \
+			"cannot be reduced; correct it in the value topics" >&2
 	fi
 	present=$(described ReplicationFactor)
 	if ((${replicas:-$present} > present)); then

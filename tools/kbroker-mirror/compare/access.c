@@ -43,7 +43,8 @@ bool kb_access_send(struct kb_access *access, struct nl_msg *msg, const char *wh
 	int err;
 
 	if (access->dry) {
-		kb_finding_add(access->findings, KB_FINDING_BEHIND, NULL, "%s is not here yet", what);
+		kb_finding_add(access->findings, KB_FINDING_BEHIND, NULL,
+			       "%s has not been copied yet", what);
 		nlmsg_free(msg);
 		return false;
 	}
@@ -186,7 +187,7 @@ static void take_acls(struct kb_access *access, const rd_kafka_AclBinding_t **bi
 
 	if (copy_acls_of(access, KBROKER_ACL_PERMISSION_DENY, bindings, count, here) && !access->dry)
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL,
-			       "no ACL that allows something is copied while one that forbids something is missing");
+			       "no ALLOW ACL is copied while a DENY ACL is missing");
 	else if (!copy_acls_of(access, KBROKER_ACL_PERMISSION_ALLOW, bindings, count, here) && !access->dry)
 		kb_finding_add(access->findings, KB_FINDING_NOTE, NULL, "the source's %zu ACLs are here", count);
 	if (class && !class[0])
@@ -224,7 +225,8 @@ static int copy_acls(struct kb_access *access)
 	else
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL, "the source shows no ACLs: %s",
 			       refusal ? rd_kafka_err2str(refusal) :
-					 "it has none, does not use them, or this user may not describe the cluster");
+					 "the source has no ACLs or does not use them, "
+					 "or this user may not describe the cluster");
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
 	rd_kafka_AclBinding_destroy(all);

@@ -13,7 +13,7 @@
 #include "kbroker-mirror/compare/access.h"
 #include "kbroker-mirror/text.h"
 
-#define HINT_FILE	"give --quotas the output of 'kafka-configs.sh --describe', or /dev/null"
+#define HINT_FILE	"pass --quotas the output of 'kafka-configs.sh --describe', or /dev/null"
 #define LINE_QUOTAS	"Quota configs for "
 #define LINE_SCRAM	"SCRAM credential configs for "
 
@@ -145,10 +145,12 @@ static void copy_limit(struct quotas *quotas, const struct entity *entity, const
 	if (entity->names[PART_USER])
 		kb_access_add_user(access, entity->names[PART_USER]);
 	if (!value)
-		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL, "kbroker does not have %s", text);
+		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL,
+			       "kbroker does not support %s", text);
 	else if (here && strtoull(here->value, NULL, 10) != value)
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL,
-			       "%s has another value here than %.15g, and keeps it", text, number);
+			       "%s differs from the source's %.15g, and keeps its local value",
+			       text, number);
 	else
 		copied = here || send_limit(access, entity, limit->attr, value, text);
 	quotas->count++;
@@ -205,7 +207,7 @@ static const char *ask(struct quotas *quotas)
 	int16_t code;
 
 	if (!kb_client_is_plain(kb_source_client(source)))
-		return "librdkafka cannot ask for them over TLS or with a login";
+		return "librdkafka cannot request them over TLS or SASL";
 	if (!kb_source_broker(source, address.host, sizeof(address.host), &address.port))
 		return "the source does not answer";
 	kb_kafka_begin(&request, KBR_API_DESCRIBE_QUOTAS, 0);
@@ -304,7 +306,8 @@ static int read_file(struct quotas *quotas, const char *path)
 		if (!line[0] || parse_line(quotas, line))
 			continue;
 		kb_finding_add(quotas->access->findings, KB_FINDING_DIFFERS, NULL,
-			       "%s:%zu is no line of kafka-configs.sh about quotas or credentials", path, number);
+			       "%s:%zu is not a line of kafka-configs.sh "
+			       "about quotas or credentials", path, number);
 		quotas->missing++;
 	}
 	free(text);

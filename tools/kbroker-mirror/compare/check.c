@@ -27,7 +27,7 @@ static void note_left_out(struct kb_comparison *c)
 		    (c->mirror->topics.count || kb_patterns_match(&c->mirror->excluded, name)))
 			kb_patterns_add(&names, name);
 	}
-	kb_compare_note_names(c, "these topics are left out by the mirror's patterns", &names);
+	kb_compare_note_names(c, "these topics are excluded by the mirror's patterns", &names);
 	kb_patterns_free(&names);
 	if (!c->survey->count)
 		kb_finding_add(&c->findings, KB_FINDING_DIFFERS, NULL,
@@ -162,7 +162,8 @@ int kb_mirror_compare(const struct kb_mirror *mirror, const struct kb_mirror_com
 		return KB_REFUSED;
 	c.survey = kb_source_survey(c.source, how->check);
 	if (!c.survey->answered)
-		kb_client_exit(kb_fail(EHOSTUNREACH, NULL, "cannot ask the source: %s", c.survey->error));
+		kb_client_exit(kb_fail(EHOSTUNREACH, NULL, "cannot query the source: %s",
+				       c.survey->error));
 	if (how->check)
 		ret = compare(&c, how->samples);
 	if (!ret && how->acls)

@@ -70,8 +70,8 @@ static void compare_starts(struct kb_pair *pair, int32_t n)
 		  kb_source_is_older(pair->comparison->source, name, n, here, retention_ms);
 	kb_pair_finding(pair, expired ? KB_FINDING_NOTE : KB_FINDING_DIFFERS,
 			"%s/%" PRId32 " begins at offset %" PRId64 ", but the source's at %" PRId64 "%s%s", name, n,
-			here, there, group ? "; the records between would be skipped by group " :
-			expired ? "; the records between have expired" : "", group ?: "");
+			here, there, group ? "; the records in between would be skipped by group " :
+			expired ? "; the records in between have expired" : "", group ?: "");
 }
 
 /* True if the local log lacks only what an open transaction holds back */
@@ -86,8 +86,8 @@ static bool is_held_back(struct kb_pair *pair, int32_t n)
 		return false;
 	if (kb_source_is_older(c->source, name, n, end + 1, KB_HANGING_MS))
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRId32 " has a transaction at offset %" PRId64
-				" of the source that is older than 15 minutes; nothing behind it is copied until it is aborted",
-				name, n, end);
+				" of the source that is older than 15 minutes; "
+				"nothing after it is copied until it is aborted", name, n, end);
 	else
 		kb_pair_finding(pair, KB_FINDING_NOTE, "%s/%" PRId32 " has an open transaction at offset %" PRId64
 				" of the source", name, n, end);
@@ -133,7 +133,8 @@ static void take_notes(struct kb_pair *pair, int32_t n, const struct kb_mirror_s
 		return;
 	pair->unverified = true;
 	kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRId32 " has records before offset %" PRId64
-			" that could not be compared, and may be of an earlier topic", name, n, kept);
+			" that could not be compared, and may belong to an earlier topic",
+			name, n, kept);
 }
 
 static void compare_partition(struct kb_pair *pair, int32_t n, const struct kb_mirror_status *status,
@@ -171,12 +172,13 @@ static void compare_owners(struct kb_pair *pair, const struct kb_mirror_status *
 	if (!pair->local && whole && whole->stopped)
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "topic %s is not copied: %s", name, whole->stopped);
 	else if (!pair->local)
-		kb_pair_finding(pair, KB_FINDING_BEHIND, "topic %s is not here yet", name);
+		kb_pair_finding(pair, KB_FINDING_BEHIND, "topic %s does not exist here yet", name);
 	else if (owner && !pair->followed)
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "topic %s is not copied: the local topic is a mirror of %s",
 				name, owner);
 	else if (!pair->followed && !pair->promoted)
-		kb_pair_finding(pair, KB_FINDING_NOTE, "topic %s is not copied: the local topic is no mirror", name);
+		kb_pair_finding(pair, KB_FINDING_NOTE,
+				"topic %s is not copied: the local topic is not a mirror", name);
 	if (pair->local && (here < there || (pair->followed && here > there)))
 		kb_pair_finding(pair, pair->followed && here < there ? KB_FINDING_BEHIND : KB_FINDING_DIFFERS,
 				"topic %s has %" PRId32 " partitions here, but %" PRId32 " at the source", name, here,
@@ -219,8 +221,9 @@ static void find_missing_topics(struct kb_comparison *c)
 		if (!strcmp(kb_topic_mirror_source(&c->catalog.list[i]) ?: "", mirror->name) &&
 		    !kb_source_topic_find(c->survey, name))
 			kb_finding_add(&c->findings, KB_FINDING_DIFFERS, name, "topic %s is not copied: %s", name,
-				       kb_mirror_has_topic(mirror, name) ? "the source does not have it" :
-									   "the mirror does not follow it now");
+				       kb_mirror_has_topic(mirror, name) ?
+				       "the source does not have it" :
+				       "the mirror is not following it");
 	}
 	for (i = 0; i < mirror->topics.count; i++) {
 		name = mirror->topics.list[i];
@@ -236,7 +239,8 @@ static void find_missing_topics(struct kb_comparison *c)
 	}
 	if (hidden)
 		kb_finding_add(&c->findings, KB_FINDING_NOTE, NULL,
-			       "these topics are left out, because their names begin with __: %s", hidden);
+			       "these topics are excluded, because their names begin with __: %s",
+			       hidden);
 	free(hidden);
 }
 
@@ -278,7 +282,8 @@ static void check_size(const struct kb_nl_msg *msg, void *arg)
 
 	if (bytes - kb_configs_number(&pair->local->configs, "segment.bytes", 0) > limit)
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRIu32
-				" takes %s here, so retention.bytes of %s would remove its oldest records after the promotion; %s",
+				" uses %s here, so retention.bytes of %s would remove its oldest "
+				"records after the promotion; %s",
 				pair->source->name, kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
 				kb_human_bytes(bytes, size), kb_human_bytes(limit, allowed),
 				"raise that at the source, or copy the topic again with --compression");
@@ -314,7 +319,8 @@ static void miss_configs(struct kb_pair *pair)
 	kb_pair_finding(pair, set_here || (pair->local && !pair->followed) ? KB_FINDING_NOTE : KB_FINDING_DIFFERS,
 			"the source does not show the configs of topic %s: %s", source->name,
 			!source->configs_refused ? rd_kafka_err2str(source->configs_error) :
-			"add the ACL DescribeConfigs there, or set cleanup.policy and the others here");
+			"add the DescribeConfigs ACL at the source, "
+			"or set cleanup.policy and the other configs here");
 }
 
 static void compare_configs(struct kb_pair *pair)
@@ -337,14 +343,16 @@ static void compare_configs(struct kb_pair *pair)
 	if (other)
 		kb_pair_finding(pair, !pair->followed ? KB_FINDING_NOTE :
 				pair->unverified ? KB_FINDING_DIFFERS : KB_FINDING_BEHIND,
-				"topic %s has other configs than the source's: %s", name, other);
+				"the configs of topic %s differ from the source's: %s",
+				name, other);
 	if (changed && !pair->promoted)
-		kb_pair_finding(pair, KB_FINDING_NOTE, "topic %s gets the nearest values that kbroker takes: %s", name,
-				changed);
+		kb_pair_finding(pair, KB_FINDING_NOTE,
+				"topic %s gets the nearest values that kbroker accepts: %s",
+				name, changed);
 	if (left_out && !pair->promoted)
 		kb_pair_finding(pair, KB_FINDING_NOTE,
-				"topic %s: these configs are about the source's brokers, and are not copied: %s", name,
-				left_out);
+				"topic %s: these configs apply only to the source's brokers, "
+				"and are not copied: %s", name, left_out);
 	kb_config_list_free(&wanted);
 	free(changed);
 	free(other);

@@ -97,14 +97,16 @@ static void note_groups(struct kb_comparison *c, const struct kb_patterns *copie
 	const struct kb_source_groups *groups = c->groups;
 
 	kb_compare_note_names(c, "the mirror copies the offsets of these groups", copied);
-	kb_compare_note_names(c, "these groups are left out, because they have no offsets in the mirror's topics",
-			      others);
-	kb_compare_note_names(c, "these groups are left out by --groups", &groups->left_out);
+	kb_compare_note_names(c,
+			      "these groups are excluded, "
+			      "because they have no offsets in the mirror's topics", others);
+	kb_compare_note_names(c, "these groups are excluded by --groups", &groups->left_out);
 	if (groups->error)
 		kb_finding_add(&c->findings, KB_FINDING_DIFFERS, NULL, "%s", groups->error);
 	else if (!groups->count && !groups->left_out.count)
 		kb_finding_add(&c->findings, KB_FINDING_NOTE, NULL,
-			       "the source shows no group; it hides those that this user may not describe");
+			       "the source shows no group; "
+			       "it hides the groups that this user may not describe");
 }
 
 int kb_compare_groups(struct kb_comparison *c, bool all)

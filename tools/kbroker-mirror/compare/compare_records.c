@@ -57,7 +57,7 @@ static void check_local(struct kb_scan *scan, int err)
 {
 	if (!err)
 		return;
-	scan->error = kb_asprintf("the local partition fails: %s", kb_errno_cause(err));
+	scan->error = kb_asprintf("cannot read the local partition: %s", kb_errno_cause(err));
 	scan->done = true;
 }
 
@@ -156,7 +156,7 @@ static bool take(struct kb_scan *scan, const struct kbr_record *rec)
 	if (walk->reader.rec.offset > rec->offset) {
 		take_lone(scan, rec, false);
 	} else if (kb_record_hash(rec) != kb_record_hash(&walk->reader.rec)) {
-		differs(scan, rec->offset, "the source has another record");
+		differs(scan, rec->offset, "the source has a different record");
 	} else {
 		pair->compared++;
 		supersede(walk, rec);

@@ -78,7 +78,7 @@ static int judge(const struct kb_promotion *p, const struct kb_findings *finding
 			kb_remark("%s", finding->text);
 			continue;
 		}
-		kb_warn("the copy is not whole: %s", finding->text);
+		kb_warn("the copy is incomplete: %s", finding->text);
 		if (kb_opt_has("force") || kb_patterns_match(&p->accepted, finding->topic) ||
 		    kb_patterns_have(&refused, finding->topic))
 			continue;
@@ -87,7 +87,7 @@ static int judge(const struct kb_promotion *p, const struct kb_findings *finding
 		options = kb_asprintf("%s --accept %s", hint, finding->topic);
 		free(hint);
 	}
-	hint = kb_asprintf("fix that, or accept it with%s", options);
+	hint = kb_asprintf("fix the differences, or accept them with%s", options);
 	ret = !refused.count ? KB_OK :
 	      kb_fail(EIO, hint, "the mirror %s was not promoted, because it differs from the source", p->name);
 	kb_patterns_free(&refused);
@@ -149,6 +149,7 @@ static void warn_left_out(struct kb_promotion *p)
 static void warn_unknown(struct kb_promotion *p)
 {
 	const struct kb_mirror_status *status;
+	const char *since = "its last run";
 	struct kb_mirrors mirrors;
 	char when[40];
 	size_t i;
@@ -162,10 +163,12 @@ static void warn_unknown(struct kb_promotion *p)
 			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, part->topic,
 				part->partition, part->position, part->end - 1);
 	}
-	kb_warn("the source of %s cannot be asked: records and offsets of groups from after %s may be missing", p->name,
-		status && status->state != KB_MIRROR_CONNECTING ?
-			kb_human_time(status->state == KB_MIRROR_DOWN ? status->since_ms : status->updated_ms, when) :
-			"its last run");
+	if (status && status->state != KB_MIRROR_CONNECTING)
+		since = kb_human_time(status->state == KB_MIRROR_DOWN ? status->since_ms :
+									status->updated_ms, when);
+	kb_warn_hint("produce the missing records again if you can; consumers may reprocess some",
+		     "cannot query the source of %s: "
+		     "records and group offsets from after %s may be missing", p->name, since);
 	kb_mirrors_free(&mirrors);
 }
 
@@ -253,9 +256,10 @@ static int promote_topic(struct kb_promotion *p, struct kb_topic *topic, const s
 
 	snprintf(value, sizeof(value), "%" PRId64, bytes);
 	if (bytes >= 0 && !fits_into(p->nl, topic, bytes))
-		kb_warn("topic %s keeps retention.bytes=-1, because the source's %s could remove records here",
-			topic->name,
-			value);
+		kb_warn_hint("compare the sizes, and set a limit with 'kbroker topic alter'",
+			     "topic %s keeps retention.bytes=-1, "
+			     "because the source's %s could remove records here",
+			     topic->name, value);
 	else if (bytes >= 0)
 		kb_config_list_put(&change.configs, KB_CONFIG_SUSPENDED, value, false);
 	kb_config_list_put(&change.configs, KB_CONFIG_MIRROR, NULL, true);
@@ -285,7 +289,8 @@ static int make_ordinary(struct kb_promotion *p, const struct kb_comparison *c, 
 		struct kb_topic *topic = kb_catalog_find(&catalog, p->topics.list[i]);
 
 		ret = topic ? promote_topic(p, topic, find_verified(c, topic->name), &notes) :
-			      kb_fail(ENOENT, NULL, "topic %s was deleted meanwhile", p->topics.list[i]);
+			      kb_fail(ENOENT, NULL, "topic %s was deleted in the meantime",
+				      p->topics.list[i]);
 		if (!ret)
 			kb_patterns_add(done, topic->name);
 	}
@@ -305,7 +310,9 @@ static int force(struct kb_promotion *p, struct kb_comparison *c, struct kb_patt
 		if (p->survey->answered && !p->survey->error)
 			kb_source_groups(p->source, &p->groups);
 		if (p->groups.error)
-			kb_warn("not all offsets of groups are copied: %s", p->groups.error);
+			kb_warn_hint("check the offsets with 'kbroker group describe' before "
+				     "you start the consumers",
+				     "not all group offsets are copied: %s", p->groups.error);
 		c->survey = p->survey;
 	}
 	if (!ret && p->survey && p->survey->answered)
@@ -313,7 +320,9 @@ static int force(struct kb_promotion *p, struct kb_comparison *c, struct kb_patt
 	else if (!ret)
 		warn_left_out(p);
 	if (!ret && !strncmp(p->name, RESTORE_PREFIX, strlen(RESTORE_PREFIX)))
-		kb_warn("the restore was not finished, so records are missing, and retention and compaction are off");
+		kb_warn_hint("check the topics' configs with 'kbroker topic describe'",
+			     "the restore was not finished, so records are missing, "
+			     "and retention and compaction are off");
 	else if (!ret && (!p->survey || p->survey->error))
 		warn_unknown(p);
 	return ret ?: make_ordinary(p, c, done);
@@ -337,7 +346,8 @@ static int wait_and_promote(struct kb_promotion *p, struct kb_comparison *c, str
 			if (then->ranges[n].end >= 0 && now->ranges[n].end > then->ranges[n].end)
 				ret = kb_fail(EAGAIN,
 					      "stop the source's producers, and copy these records with 'kbroker produce'",
-					      "%s/%" PRId32 " is promoted, but the source has just got offsets %" PRId64
+					      "%s/%" PRId32 " is promoted, "
+					      "but the source has just received offsets %" PRId64
 					      " to %" PRId64,
 					      now->name, n, then->ranges[n].end, now->ranges[n].end - 1);
 	}
@@ -352,8 +362,11 @@ static int find_source(struct kb_promotion *p)
 
 	if (!strncmp(p->name, RESTORE_PREFIX, strlen(RESTORE_PREFIX)))
 		return forced ? KB_OK :
-				kb_fail(EBUSY, "repeat 'kbroker restore' to finish it; --force keeps what is here",
-					"a restore that was interrupted, or still runs, has these topics");
+				kb_fail(EBUSY,
+					"repeat 'kbroker restore' to finish it; "
+					"--force keeps the records restored so far",
+					"these topics belong to a restore that was "
+					"interrupted or is still running");
 	if (kb_mirror_is_name(p->name)) {
 		p->path = kb_mirror_state_path(p->name, "conf");
 		if (access(p->path, F_OK)) {
@@ -364,8 +377,10 @@ static int find_source(struct kb_promotion *p)
 	if (!p->path || access(p->path, F_OK))
 		return forced ? KB_OK :
 				kb_fail(ENOENT,
-					"run this on the node that runs the mirror; --force promotes what is here",
-					"this machine does not know the source of the mirror %s", p->name);
+					"run this on the node that runs the mirror; "
+					"--force promotes the records copied so far",
+					"this machine has no record of the source of the mirror %s",
+					p->name);
 	if (kb_mirror_load(&p->mirror, p->name, p->path))
 		return forced ? KB_OK : KB_REFUSED;
 	if (p->mirror.forwards && !forced)
@@ -389,10 +404,11 @@ static void tidy_up(struct kb_promotion *p)
 		if (!err)
 			kb_mirror_status_close(publisher, true);
 		if (err == -EBUSY)
-			kb_remark("the mirror %s has no topics left, and warns if the source gets more records",
-				  p->name);
+			kb_remark("the mirror %s has no topics left, "
+				  "and warns if the source receives more records", p->name);
 		if (!access(saved, F_OK))
-			kb_remark("'systemctl disable --now kbroker-mirror@%s' ends the mirror", p->name);
+			kb_remark("'systemctl disable --now kbroker-mirror@%s' stops the mirror",
+				  p->name);
 	}
 	free(saved);
 }

@@ -10,7 +10,7 @@
 
 #include "kbroker-mirror/source.h"
 
-#define KB_HINT_FORCE	"this mirror was not promoted; --force promotes what is here"
+#define KB_HINT_FORCE	"this mirror was not promoted; --force promotes the records copied so far"
 
 /**
  * struct kb_promotion - the state of "promote", which turns one mirror's topics into ordinary topics

@@ -90,7 +90,7 @@ int kb_promotion_find_topics(struct kb_promotion *p, bool *others)
 
 		if (kb_promotion_asks(&p->asked, name) && !kb_catalog_find(&catalog, name) &&
 		    !kb_patterns_match(&p->accepted, name))
-			wait_for(p, "topic %s is not here yet", name);
+			wait_for(p, "topic %s does not exist here yet", name);
 	}
 	kb_catalog_free(&catalog);
 	return ret;
@@ -136,7 +136,7 @@ static int look_at_topic(struct kb_promotion *p, const struct kb_mirror_status *
 	int32_t i;
 
 	if (!kb_mirror_has_topic(&p->mirror, name))
-		return refuse(p, name, "the mirror %s does not follow topic %s now", p->name, name);
+		return refuse(p, name, "the mirror %s is not following topic %s", p->name, name);
 	if (!topic || topic->partitions < partitions)
 		return refuse(p, name, "the source does not have topic %s, or not all of its partitions", name);
 	for (i = 0; i < topic->partitions; i++) {
@@ -231,7 +231,8 @@ int kb_promotion_look(struct kb_promotion *p)
 	p->grown = find_grown(p, before);
 	kb_source_survey_free(before);
 	if (p->survey->foreign)
-		return kb_fail(EINVAL, KB_HINT_FORCE, "cannot ask the source: %s", p->survey->error);
+		return kb_fail(EINVAL, KB_HINT_FORCE, "cannot query the source: %s",
+			       p->survey->error);
 	if (!p->survey->answered) {
 		wait_for(p, "the source does not answer (%s); if it is gone, use --force", p->survey->error);
 		return KB_OK;
@@ -274,7 +275,7 @@ int kb_promotion_wait(struct kb_promotion *p)
 			p->why = NULL;
 			wait_for(p, "producers still write to topic %s at the source; stop them", p->grown);
 		}
-		wait_for(p, "making sure that the source stays as it is");
+		wait_for(p, "checking that the source no longer changes");
 		hash = p->hash;
 		if (p->left >= most) {
 			most = p->left;

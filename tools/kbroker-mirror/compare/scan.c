@@ -152,7 +152,7 @@ static void go_on_at_start(struct run *run, struct slot *slot)
 
 	slot->state = SLOT_ENDED;
 	if (now.start <= slot->window.start) {
-		fail(slot, "the source's log does not have these offsets any longer");
+		fail(slot, "the source's log no longer has these offsets");
 	} else if (now.start < slot->window.end) {
 		slot->window.start = now.start;
 		begin_window(run, slot);

@@ -88,7 +88,7 @@ static int copy_groups(struct run *run, unsigned int *failed)
 	kb_source_groups(run->source, &groups);
 	*failed = groups.error ? *failed + 1 : 0;
 	if (*failed == 3)
-		kb_warn("not all offsets of groups are copied: %s", groups.error);
+		kb_warn("not all group offsets are copied: %s", groups.error);
 	if (groups.count && !kb_local_connect(&nl)) {
 		lock = kb_offsets_lock(name);
 		if (lock < 0) {
@@ -214,7 +214,7 @@ static size_t publish(struct run *run)
 		.direction = KB_MIRROR_FROM,
 		.peer = follow->mirror->servers,
 		.state = run->no_broker ? KB_MIRROR_DOWN : run->state,
-		.error = run->no_broker ? "the local broker does not run" : run->error,
+		.error = run->no_broker ? "the local broker is not running" : run->error,
 		.records = follow->records,
 		.bytes = follow->bytes,
 	};
@@ -263,9 +263,9 @@ static void take_survey(struct run *run, const struct kb_source_survey *survey)
 	bool no_broker;
 
 	if (survey->error && (!run->error || (survey->foreign && strcmp(run->error, survey->error))))
-		kb_warn("cannot reach the source, and trying again: %s", survey->error);
+		kb_warn("cannot reach the source, and will retry: %s", survey->error);
 	else if (!survey->error && run->error)
-		kb_remark("the source %s answers", mirror->servers);
+		kb_remark("the source %s is reachable", mirror->servers);
 	if (survey->answered && !survey->count && run->state != KB_MIRROR_UP)
 		kb_remark("the source has no topic for this mirror yet");
 	free(run->error);
@@ -307,8 +307,8 @@ static void remark_compression(struct run *run)
 	run->remarked = true;
 	ratio = (double)run->follow.stored / kb_fetcher_wire_bytes(run->follow.fetcher);
 	if (ratio >= 1.3 && run->follow.mirror->codec < 0)
-		kb_remark("the source's records are compressed, and take %.1f times the room here; see --compression",
-			  ratio);
+		kb_remark("the source's records are compressed, "
+			  "and use %.1f times as much disk space here; see --compression", ratio);
 }
 
 static void take_message(void *arg, const rd_kafka_message_t *msg, unsigned int epoch)

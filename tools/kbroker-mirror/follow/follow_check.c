@@ -66,7 +66,7 @@ void kb_part_differs(struct kb_follow_part *part, int64_t offset)
 	kb_part_doubt(part, true);
 	kb_part_trouble(part,
 			"the source's log differs at offset %" PRId64
-			": it was created again, or lost records" KB_COPY_AGAIN,
+			": it was recreated, or lost records" KB_COPY_AGAIN,
 			offset, part->topic->name);
 }
 
@@ -75,7 +75,7 @@ void kb_part_is_shorter(struct kb_follow_part *part, int64_t end)
 	kb_part_halt(part);
 	kb_part_doubt(part, true);
 	kb_part_trouble(part, "the source's log ends at offset %" PRId64 ", before the mirror's at %" PRId64
-			": it was created again, or lost records" KB_COPY_AGAIN,
+			": it was recreated, or lost records" KB_COPY_AGAIN,
 			end, part->sink.end, part->topic->name);
 }
 
@@ -138,7 +138,7 @@ static void keep_before(struct kb_follow_part *part, int64_t offset)
 	kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
 		" and its configs, because the source has none of these records to compare; "
 		"'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64
-		"' gives them up", name, part->index, offset, name, part->index, offset);
+		"' deletes them", name, part->index, offset, name, part->index, offset);
 }
 
 /*
@@ -217,7 +217,8 @@ static bool is_gap_needed(struct kb_follow_part *part)
 	part->gap = part->source.start - part->sink.end;
 	if (group)
 		kb_part_trouble(part, "the source removed offsets %" PRId64 " to %" PRId64
-				" before they were copied, and group %s would skip them; delete that group here to go on",
+				" before they were copied, and group %s would skip them; "
+				"delete that group here to continue",
 				part->sink.end, part->source.start - 1, group);
 	free(group);
 	return true;

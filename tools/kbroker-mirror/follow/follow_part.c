@@ -34,7 +34,7 @@ static void say(bool warning, const char *topic, int32_t partition, const char *
 	if (warning)
 		kb_warn("%s is not copied: %s", name, text);
 	else
-		kb_remark("%s is copied again", name);
+		kb_remark("%s is being copied again", name);
 	free(name);
 }
 
@@ -163,9 +163,11 @@ void kb_part_fail(struct kb_follow_part *part, int err)
 	kb_part_close(part, false);
 	part->failing_ms = part->failing_ms ?: now;
 	if (err == -ENOTTY)
-		kb_part_trouble(part, "the loaded module has no mirrors; run 'kbroker upgrade'");
+		kb_part_trouble(part,
+				"the loaded module does not support mirrors; "
+				"run 'kbroker upgrade'");
 	else if (!may_pass || now - part->failing_ms > KB_FOLLOW_PATIENCE_MS)
-		kb_part_trouble(part, "the local partition fails: %s%s%s", kb_errno_cause(err),
+		kb_part_trouble(part, "the local partition has failed: %s%s%s", kb_errno_cause(err),
 				kb_errno_hint(err) ? "; " : "", kb_errno_hint(err) ?: "");
 }
 
@@ -271,7 +273,7 @@ static void refuse(struct kb_follow_part *part, int64_t offset, const char *why)
 	part->state = KB_PART_DIVERGED;
 	part->refused = offset;
 	kb_part_trouble(part, "kbroker cannot store the record at offset %" PRId64
-			": %s; the mirror goes on when the source has removed it", offset, why);
+			": %s; the mirror continues when the source has removed it", offset, why);
 }
 
 static void add(struct kb_follow *follow, struct kb_follow_part *part, const struct kbr_record *rec, bool append_time)

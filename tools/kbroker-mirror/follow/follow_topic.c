@@ -125,7 +125,8 @@ static void watch_promoted(struct kb_follow_topic *topic, const struct kb_source
 		if (now->end <= 0 || now->end <= then)
 			continue;
 		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "it was promoted, but partition %" PRId32 " of the source has since got offsets %" PRId64
+			       "it was promoted, but partition %" PRId32
+			       " of the source has since received offsets %" PRId64
 			       " to %" PRId64
 			       "; stop the producers there, and copy these records with 'kbroker produce'",
 			       i, then > 0 ? then : 0, now->end - 1);
@@ -149,11 +150,12 @@ static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic,
 		topic->promoted = true;
 	} else if (at_source && owner) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "the local topic is a mirror of %s; give that name with --name if it is the same source, or use --exclude",
-			       owner);
+			       "the local topic is a mirror of %s; specify that name with --name "
+			       "if it is the same source, or use --exclude", owner);
 	} else if (at_source) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "a local topic of that name exists, and is no mirror; delete it, or use --exclude");
+			       "a local topic of that name exists, and is not a mirror; "
+			       "delete it, or use --exclude");
 	}
 	drop_parts(topic);
 	return topic->promoted || at_source;

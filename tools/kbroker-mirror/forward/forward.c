@@ -63,7 +63,7 @@ static int publish(const struct kb_forward *fwd, struct kb_mirror_publisher *pub
 		.direction = KB_MIRROR_TO,
 		.peer = fwd->mirror->servers,
 		.state = fwd->running ? fwd->state : KB_MIRROR_DOWN,
-		.error = fwd->running ? fwd->error : "the local broker does not run",
+		.error = fwd->running ? fwd->error : "the local broker is not running",
 		.records = fwd->records,
 		.bytes = fwd->bytes,
 	};
@@ -158,7 +158,8 @@ static int claim(const struct kb_mirror *mirror, struct kb_mirror_publisher **pu
 	int err = kb_mirror_status_open(publisher, kb_broker_name(), mirror->name);
 
 	if (err == -EBUSY)
-		return kb_fail(err, "'kbroker mirror list' shows it", "mirror %s runs already", mirror->name);
+		return kb_fail(err, "'kbroker mirror list' shows it",
+			       "mirror %s is already running", mirror->name);
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL,
 			       "cannot write to " KT_MIRROR_RUN_DIR ": %s", strerror(-err));

@@ -64,7 +64,8 @@ static int send_requests(struct kb_forward *fwd, struct commit *commit, bool las
 		int err = kb_nl_exchange(&fwd->nl, commit->requests[i], kb_op_take_id, &op);
 
 		if (!last)
-			ret = kb_op_result(&fwd->nl, err, op, NULL, "cannot tell retention how far mirror %s has come",
+			ret = kb_op_result(&fwd->nl, err, op, NULL,
+					   "cannot update the retention hold of mirror %s",
 					   fwd->mirror->name);
 	}
 	pthread_mutex_lock(&fwd->lock);

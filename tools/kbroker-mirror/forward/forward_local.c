@@ -230,7 +230,8 @@ static void warn_of_retention(struct kb_forward *fwd, struct kb_forward_topic *t
 	} else if (fwd->state == KB_MIRROR_DOWN &&
 		   (!topic->missing_ms || now - topic->missing_ms >= KB_FORWARD_REPEAT_MS)) {
 		topic->missing_ms = now;
-		kb_warn("%" PRId64 " records of topic %s were removed while the link is down", missing, topic->name);
+		kb_warn("%" PRId64 " records of topic %s were removed while the link was down",
+			missing, topic->name);
 	}
 }
 
@@ -304,7 +305,7 @@ void kb_forward_look(struct kb_forward *fwd)
 
 	ask_broker(fwd);
 	if (!fwd->running && (ran || !looked))
-		kb_remark("the local broker does not run; waiting for it");
+		kb_remark("the local broker is not running; waiting for it");
 	if (fwd->running && !kb_catalog_load(&fwd->nl, &catalog)) {
 		/* A broker that stops meanwhile lists only some of its topics. */
 		ask_broker(fwd);

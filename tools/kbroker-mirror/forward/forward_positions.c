@@ -144,7 +144,8 @@ static bool take(struct reading *reading, const rd_kafka_message_t *message)
 	} else if (json_is_integer(json_object_get(json, "offset"))) {
 		json_object_set(session->positions, key, json);
 	} else if (strchr(key, '/')) {
-		good = kb_session_fail(session, "offset %" PRId64 " of the target's topic %s is no position",
+		good = kb_session_fail(session, "offset %" PRId64
+				       " of the target's topic %s is not a valid position",
 				       message->offset, rd_kafka_topic_name(reading->topic));
 	}
 	json_decref(json);
@@ -289,7 +290,8 @@ bool kb_positions_load(struct kb_session *session)
 	    !kb_session_commit(session))
 		return false;
 	if (session->position_offset < 0)
-		return kb_session_fail(session, "the target has not said where it stored a record");
+		return kb_session_fail(session,
+				       "the target has not reported the offset of a record");
 	return read_positions(session);
 }
 
@@ -308,7 +310,8 @@ void kb_positions_resume(struct kb_session *session, struct kb_forward_part *par
 	int64_t first = part->done.offset;
 
 	if (!json && part->done.last >= 0) {
-		kb_warn("the target has no position of %s/%" PRId32 " under this id: it gets all records again",
+		kb_warn("the target has no position of %s/%" PRId32
+			" under this id, so all records are sent again",
 			part->topic->name, part->index);
 		first = part->start;
 	}

@@ -22,8 +22,9 @@
 #define RETRY_MS	1000
 /* How long a batch may take to come from the leader, if this broker has no replica */
 #define PROBE_MS	2000
-#define CLONE_HINT	"if this broker was put back from a snapshot or is a copy of another one, " \
-			"give the mirror a new --id, which sends all records again"
+#define CLONE_HINT \
+	"if this broker was restored from a snapshot or is a copy of another one, " \
+	"give the mirror a new --id, which sends all records again"
 
 /** kb_forward_stop() - stop forwarding a partition, say why, and try again after @pause_ms */
 void kb_forward_stop(struct kb_forward_part *part, int64_t pause_ms, const char *fmt, ...)
@@ -46,7 +47,8 @@ void kb_forward_stop(struct kb_forward_part *part, int64_t pause_ms, const char 
 void kb_forward_unstop(struct kb_forward_part *part)
 {
 	if (part->stopped)
-		kb_remark("%s/%" PRId32 " is forwarded again", part->topic->name, part->index);
+		kb_remark("%s/%" PRId32 " is being forwarded again",
+			  part->topic->name, part->index);
 	free(part->stopped);
 	part->stopped = NULL;
 	part->pause_ms = 0;
@@ -233,8 +235,9 @@ static int verify(struct kb_forward *fwd, struct kb_forward_part *part)
 		return err;
 	if (cut < end) {
 		if (cut <= sent->last)
-			kb_warn("the log of %s/%" PRId32 " was cut at offset %" PRId64
-				": the target keeps the records that it got from there on, and also gets the new ones",
+			kb_warn("the log of %s/%" PRId32 " was truncated at offset %" PRId64
+				": the target keeps the records that it received from that offset "
+				"on, and also receives the new ones",
 				part->topic->name, part->index, cut);
 		/* After the last record there were only markers and aborted records, which are read again. */
 		sent->offset = cut;
@@ -242,7 +245,8 @@ static int verify(struct kb_forward *fwd, struct kb_forward_part *part)
 		part->reported = 0;
 	} else if (differs || sent->offset > part->end) {
 		kb_forward_stop(part, RETRY_MS,
-				"under this id the target has got %s than the log has (up to offset %" PRId64 "); "
+				"under this id the target has received %s than the "
+				"log has (up to offset %" PRId64 "); "
 				CLONE_HINT, differs ? "other records" : "more records", sent->offset - 1);
 		return -ESTALE;
 	}
@@ -341,8 +345,10 @@ bool kb_forward_read(struct kb_forward *fwd, struct kb_forward_part *part, kb_fo
 		kb_forward_close(part);
 	else if (ret == -EBADMSG || ret == -EFBIG || ret == -EOPNOTSUPP)
 		kb_forward_stop(part, 60 * RETRY_MS,
-				"the batch at offset %" PRId64 " %s; 'kbroker partition delete-records' can give it up",
-				part->sent.offset, ret == -EFBIG ? "expands to more than 32 MiB" : "is damaged");
+				"the batch at offset %" PRId64
+				" %s; 'kbroker partition delete-records' can delete it",
+				part->sent.offset,
+				ret == -EFBIG ? "expands to more than 32 MiB" : "is corrupt");
 	else if (ret < 0 && ret != -ESTALE && ret != -EAGAIN && ret != -EPIPE)
 		kb_forward_stop(part, RETRY_MS, "cannot read it: %s", kbroker_strerror(ret));
 	else if (ret >= 0 && part->sent.offset == part->end && !part->records)

@@ -134,7 +134,8 @@ static const char *remedy(rd_kafka_resp_err_t err)
 		return "this user may not write to the topic there; add an ACL";
 	case RD_KAFKA_RESP_ERR_POLICY_VIOLATION:
 	case RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION:
-		return "the topic there takes no such records; a mirror must be promoted first";
+		return "the target's topic does not accept these records; "
+		       "if it is a mirror, promote it first";
 	default:
 		return rd_kafka_err2str(err);
 	}

@@ -61,7 +61,8 @@ void kb_forward_set_state(struct kb_forward *fwd, enum kb_mirror_state state, co
 	free(fwd->error);
 	fwd->error = error ? kb_disarm(kb_strdup(error)) : NULL;
 	if (state == KB_MIRROR_DOWN && (fwd->state != state || now - fwd->warned_ms >= KB_FORWARD_REPEAT_MS)) {
-		kb_warn("cannot forward to %s, and will try again: %s", fwd->mirror->servers, fwd->error);
+		kb_warn("cannot forward to %s, and will retry: %s",
+			fwd->mirror->servers, fwd->error);
 		fwd->warned_ms = now;
 	} else if (state == KB_MIRROR_UP && fwd->state != state) {
 		kb_remark("forwarding to %s with the id %s", fwd->mirror->servers, fwd->mirror->id ?: fwd->cluster_id);
@@ -380,7 +381,8 @@ static bool create_topic(struct kb_session *session, const char *name, int32_t p
 		kb_remark("the target has refused one of these configs, so topic %s has none of them: %s", name,
 			  without);
 	if (why)
-		*problem = kb_asprintf("the target does not create topic %s (%s); create it there%s%s", name, why,
+		*problem = kb_asprintf("the target refuses to create topic %s (%s); "
+				       "create it there%s%s", name, why,
 				       policy ? " with cleanup.policy=" : "", policy ? policy->value : "");
 	free(without);
 	free(why);
@@ -486,7 +488,7 @@ bool kb_session_connect(struct kb_session *session)
 		return false;
 	session->loops = is_local_broker(session);
 	error = finish(session, rd_kafka_init_transactions);
-	return !error || failed(session, error, "begin to use transactions");
+	return !error || failed(session, error, "initialize transactions");
 }
 
 bool kb_session_begin(struct kb_session *session)

@@ -69,8 +69,8 @@ static bool create(struct kb_session *session, struct kb_forward_topic *topic, i
 	bool good = kb_session_find_topic(session, topic->handle, topic->count, &configs, found, problem);
 
 	if (good && !*problem && held)
-		kb_remark("topic %s lacks these configs there, which would remove, refuse or restamp records: %s",
-			  topic->target, held);
+		kb_remark("topic %s lacks these configs at the target, because they would remove "
+			  "or refuse records, or change their timestamps: %s", topic->target, held);
 	kb_config_list_free(&configs);
 	free(held);
 	return good;
@@ -145,7 +145,8 @@ static bool commit_positions(struct kb_session *session, struct kb_forward_topic
 		kb_forward_rewind(part);
 		part->shrunk = false;
 		part->newest.end = 0;
-		kb_warn("the target has lost records of %s/%" PRId32 ", and gets all of them again", topic->name, i);
+		kb_warn("the target has lost records of %s/%" PRId32
+			", so all of them are sent again", topic->name, i);
 	}
 	return true;
 }
@@ -195,10 +196,11 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 		if (topic->trusted)
 			return false;
 		if (!session->fwd->mirror->resend) {
-			*problem = kb_asprintf("the target has lost records that it got: its topic %s %s" HINT_RESEND,
+			*problem = kb_asprintf("the target has lost records that it received: "
+					       "its topic %s %s" HINT_RESEND,
 					       topic->target, !found ? "was deleted" :
 					       is_lost(part, found, ends) ? "is shorter than it was" :
-					       "was created again, or cut");
+					       "was recreated or truncated");
 			return true;
 		}
 		part->sent = (struct kb_forward_position) {
@@ -317,7 +319,7 @@ bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topi
 	if (problem && (!topic->stopped || strcmp(problem, topic->stopped)))
 		kb_warn("topic %s is not forwarded: %s", topic->name, kb_disarm(problem));
 	else if (!problem && topic->stopped)
-		kb_remark("topic %s is forwarded again", topic->name);
+		kb_remark("topic %s is being forwarded again", topic->name);
 	free(topic->stopped);
 	topic->stopped = problem;
 	topic->retry_ms = kb_mono_ms() + (problem ? RETRY_MS : VERIFY_MS);
@@ -336,7 +338,8 @@ bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_m
 	if (age_ms <= topic->target_retention_ms || (topic->retention_ms >= 0 && age_ms > topic->retention_ms))
 		return false;
 	kb_forward_stop(part, RETRY_MS, "the target would remove the record at offset %" PRId64
-			" at once: it is older than retention.ms of the topic there; raise that", record->offset);
+			" immediately, because it is older than retention.ms of the target's "
+			"topic; raise that config", record->offset);
 	topic->retry_ms = part->retry_ms < topic->retry_ms ? part->retry_ms : topic->retry_ms;
 	return true;
 }

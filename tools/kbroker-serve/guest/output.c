@@ -62,9 +62,9 @@ static bool pass_system_log(void)
 		return false;
 	write_text("/dev/kmsg", TEXT("%s\n", line));
 	/* kbroker-tlsd has one level for all messages. This one means that a renewal has failed. */
-	if (strstr(line, "keeping the present certificate"))
+	if (strstr(line, "keeping the current certificate"))
 		pass_warning(strstr(line, "kbroker-tlsd") ?: line);
-	if (strstr(line, "nobody can log in") || strstr(line, "go on with the last keys"))
+	if (strstr(line, "nobody can log in") || strstr(line, "continue with the last keys"))
 		pass_warning(strstr(line, "kbroker-tokend") ?: line);
 	return true;
 }

@@ -17,7 +17,7 @@
 static const struct kb_opt mirror_opts[] = {
 	{ "from", 0, "HOST:PORT", "bootstrap servers of the source cluster, separated by commas" },
 	{ "to", 0, "HOST:PORT", "bootstrap servers of the cluster to forward local topics to" },
-	{ "name", 0, "NAME", "name of the mirror (default: made from the first HOST)" },
+	{ "name", 0, "NAME", "name of the mirror (default: derived from the first HOST)" },
 	{ "client-config", 0, "FILE",
 	  "librdkafka or Java client properties, such as TLS and SASL settings" },
 	{ "exclude", 0, "PATTERN", "exclude these topics; repeatable" },
@@ -26,14 +26,14 @@ static const struct kb_opt mirror_opts[] = {
 	{ "compression", 0, "none|gzip|snappy|lz4|zstd",
 	  "with --from: codec of the local batches (default: the topic's, or none)" },
 	{ "prefix", 0, "TEXT", "with --to: prefix for topic names on the target" },
-	{ "id", 0, "ID", "with --to: name of this source at the target" },
+	{ "id", 0, "ID", "with --to: identifier of this source at the target" },
 	{ "resend", 0, NULL, "with --to: resend a partition whose records the target has lost" },
 	{ "save", 0, NULL,
 	  "save the mirror for the kbroker-mirror@NAME service instead of running it" },
 	{ "check", 0, NULL, "compare this broker with the source instead of running the mirror" },
 	{ "samples", 0, "N", "with --check: compare this many samples of each partition (default: all records)" },
 	{ "acls", 0, NULL, "only copy the source's ACLs and quotas; with --check, compare them" },
-	{ "quotas", 0, "FILE", "with --acls: take the quotas from this output of kafka-configs.sh" },
+	{ "quotas", 0, "FILE", "with --acls: read quotas from this kafka-configs.sh output" },
 	{ 0 }
 };
 
@@ -43,9 +43,9 @@ static const struct kb_opt list_opts[] = {
 };
 
 static const struct kb_opt promote_opts[] = {
-	{ "accept", 0, "PATTERN", "promote although these topics differ from the source's; can be repeated" },
+	{ "accept", 0, "PATTERN", "promote even if these topics differ; can be repeated" },
 	{ "force", 0, NULL, "promote without waiting, for example when the source is gone" },
-	{ "timeout", 0, "TIME", "give up waiting after this time" },
+	{ "timeout", 0, "TIME", "stop waiting after this time" },
 	{ 0 }
 };
 
@@ -59,7 +59,7 @@ static int save(const struct kb_mirror *mirror)
 		kb_remark("saved %s; 'systemctl %s kbroker-mirror@%s' runs it", path,
 			  existed ? "restart" : "enable --now", mirror->name);
 	if (!ret && kb.netns)
-		kb_remark("--netns is not saved: give the service NetworkNamespacePath=");
+		kb_remark("--netns is not saved: set NetworkNamespacePath= in the service");
 	free(path);
 	return ret;
 }
@@ -71,7 +71,8 @@ static int load_named(struct kb_mirror *mirror, const char *name, int argc)
 	int ret = kb_mirror_check_name(name);
 
 	if (!ret && (argc || kb_mirror_has_options()))
-		ret = kb_usage("without --from, --name takes the whole definition of that mirror");
+		ret = kb_usage("without --from, --name uses that mirror's definition, "
+			       "which other options cannot change");
 	if (!ret && access(path, F_OK)) {
 		free(path);
 		path = kb_mirror_state_path(name, "conf");
@@ -90,7 +91,7 @@ static int compare(struct kb_mirror *mirror, int argc, char **argv)
 	int ret = kb_opt_s64("samples", 1, 1000000, &how.samples);
 
 	if (!ret && kb_opt_has("save"))
-		ret = kb_usage("--save and --%s exclude each other", option);
+		ret = kb_usage("--save and --%s cannot be used together", option);
 	if (!ret && kb_opt_has("name") && !kb_opt_has("from") && !kb_opt_has("to"))
 		ret = load_named(mirror, kb_opt_get("name"), argc);
 	else if (!ret)
@@ -223,7 +224,9 @@ static int cmd_delete(int argc, char **argv)
 	kb_mirrors_free(&mirrors);
 	err = kb_mirror_status_open(&publisher, kb_broker_name(), argv[0]);
 	if (err == -EBUSY)
-		return kb_fail(err, "stop it first, as with 'systemctl disable --now kbroker-mirror@NAME'",
+		return kb_fail(err,
+			       "stop it first, "
+			       "for example with 'systemctl disable --now kbroker-mirror@NAME'",
 			       "the mirror %s is running", argv[0]);
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s",

@@ -43,7 +43,8 @@ char *kb_read_small_file(const char *path, size_t *size)
 	fclose(file);
 	if (text)
 		return kb_realloc(text, *size + 1);
-	kb_fail(err, NULL, "cannot read %s: %s", path, err == EFBIG ? "it has more than 1 MiB" : strerror(err));
+	kb_fail(err, NULL, "cannot read %s: %s", path, err == EFBIG ?
+		"it exceeds 1 MiB" : strerror(err));
 	return NULL;
 }
 
@@ -99,7 +100,8 @@ static int add_server(struct kb_mirror *mirror, const char *key, const char *ser
 	long number;
 
 	if (strchr(server, '@'))
-		return kb_usage("--%s takes no user or password: put them into the file of --client-config", key);
+		return kb_usage("--%s does not accept a user or password: "
+				"put them in the --client-config file", key);
 	if (strstr(server, "://"))
 		return kb_usage("--%s: write '%s' as HOST:PORT; set security.protocol with --client-config",
 				key, server);
@@ -118,7 +120,8 @@ static int set_servers(struct kb_mirror *mirror, const char *key, const char *va
 	int ret = KB_OK;
 
 	if (mirror->servers && mirror->forwards != forwards)
-		return kb_usage("--from and --to exclude each other: a mirror has one direction");
+		return kb_usage("--from and --to cannot be used together: "
+				"a mirror has one direction");
 	mirror->forwards = forwards;
 	copy = kb_strdup(value);
 	for (server = strtok_r(copy, ", \t", &rest); server && !ret; server = strtok_r(NULL, ", \t", &rest))
@@ -176,7 +179,8 @@ static int set_rate(struct kb_mirror *mirror, const char *value)
 		size[len - 2] = '\0';
 	good = kb_read_size(size, &mirror->rate);
 	free(size);
-	return good ? KB_OK : kb_usage("--rate: '%s' is not a number of bytes a second, such as 500K or 20M", value);
+	return good ? KB_OK : kb_usage("--rate: '%s' is not a number of bytes per second, "
+				       "such as 500K or 20M", value);
 }
 
 static int set(struct kb_mirror *mirror, const char *key, const char *value)

@@ -160,7 +160,7 @@ static void remark_waiting(const struct kb_mirror_status *mirror)
 	name = kb_mirror_part_name(first);
 	kb_remark("%s: %s waits for %s", mirror->name, name, first->waiting);
 	if (count > 1)
-		kb_remark("%s: %zu more partitions wait", mirror->name, count - 1);
+		kb_remark("%s: %zu more partitions are waiting", mirror->name, count - 1);
 	free(name);
 }
 

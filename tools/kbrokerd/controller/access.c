@@ -9,9 +9,10 @@
 
 #define PHRASE_SIZE	96
 #define TEXT_SIZE	(KBD_FINDING_TEXT_MAX + 1)
-#define ALIGN_LISTENERS	"Give all nodes the same options: see 'kbroker listener list' on both."
+#define ALIGN_LISTENERS \
+	"Use the same options on all nodes: compare 'kbroker listener list' on both."
 #define ALIGN_CONFIGS \
-	"Delete the config from single brokers and their files, and set it with --all-brokers."
+	"Delete the config from individual brokers and their files, and set it with --all-brokers."
 
 /* The configs that decide whose tokens are accepted, and under which name */
 static const struct {
@@ -95,7 +96,7 @@ static bool read_side(struct side *side, const struct kbd_state *state, unsigned
 /* ---- listeners ---- */
 
 static const char anybody[] = "asks for no password or certificate";
-static const char optional[] = "takes certificates, but also serves clients without one";
+static const char optional[] = "accepts certificates, but also serves clients without one";
 static const char nobody[] = "serves no clients (listeners.require.authentication)";
 
 static const char *login_of(const struct side *side, const struct kbd_listener *one)
@@ -142,7 +143,7 @@ static void describe(const struct side *side, const struct kbd_listener *one,
 	snprintf(phrase[REQUESTS], PHRASE_SIZE, "%s admin requests",
 		 attr[KBROKER_A_LISTENER_DATA_ONLY].data ? "refuses" : "takes");
 	if (!side->acls)
-		snprintf(phrase[USER], PHRASE_SIZE, "lets clients act as user %u and group %u",
+		snprintf(phrase[USER], PHRASE_SIZE, "maps clients to user %u and group %u",
 			 kbd_u32(&attr[KBROKER_A_LISTENER_UID]),
 			 kbd_u32(&attr[KBROKER_A_LISTENER_GID]));
 }
@@ -191,7 +192,8 @@ static bool is_more_open(const struct side *a, const struct side *b, char *text)
 	if (!open_port(a) || open_port(b))
 		return false;
 	snprintf(text, TEXT_SIZE,
-		 "At port %u broker %d serves anybody, but broker %d has no such listener. %s",
+		 "At port %u broker %d serves unauthenticated clients, "
+		 "but broker %d has no such listener. %s",
 		 open_port(a), a->id, b->id, ALIGN_LISTENERS);
 	return true;
 }
@@ -254,7 +256,7 @@ static bool configs_differ(const struct side *a, const struct side *b, char *tex
 	for (size_t i = 0; i < TOKEN_CONFIGS; i++) {
 		if (!strcmp(a->tokens[i], b->tokens[i]))
 			continue;
-		snprintf(text, TEXT_SIZE, "Broker %d has another %s than broker %d. %s", a->id,
+		snprintf(text, TEXT_SIZE, "Broker %d has a different %s than broker %d. %s", a->id,
 			 token_configs[i].name, b->id, ALIGN_CONFIGS);
 		return true;
 	}
@@ -264,9 +266,9 @@ static bool configs_differ(const struct side *a, const struct side *b, char *tex
 		what = a->acls ? "uses ACLs (authorizer.class.name), unlike" :
 				 "ignores the ACLs (authorizer.class.name), unlike";
 	else if (a->everyone != b->everyone)
-		what = "has another allow.everyone.if.no.acl.found than";
+		what = "has a different allow.everyone.if.no.acl.found than";
 	else if (!has_principals(a->supers, b->supers) || !has_principals(b->supers, a->supers))
-		what = "has other super.users than";
+		what = "has different super.users than";
 	else
 		return false;
 	snprintf(text, TEXT_SIZE, "Broker %d %s broker %d. %s", a->id, what, b->id, ALIGN_CONFIGS);

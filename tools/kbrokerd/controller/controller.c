@@ -644,8 +644,8 @@ static void appoint(struct kbd_controller *ctl, u64 now_ms)
 			say(ctl, "electing the leaders of %u partitions after comparing their logs", count - late);
 		if (late)
 			say(ctl,
-			    "electing the leaders of %u partitions without the logs of brokers that are still away",
-			    late);
+			    "electing the leaders of %u partitions without the logs of brokers "
+			    "that are still offline", late);
 	}
 	kbd_buf_free(&buf);
 }
@@ -722,7 +722,7 @@ int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t 
 	struct kbd_state *state;
 
 	if (kbd_snapshot_is_damaged(data, len)) {
-		say(ctl, "cannot load a snapshot of the cluster's state: it is damaged");
+		say(ctl, "cannot load a snapshot of the cluster's state: it is corrupt");
 		return -EBADMSG;
 	}
 	state = kbd_state_load(data, len, why);
@@ -808,7 +808,8 @@ static void answer_waiting(struct kbd_controller *ctl)
 {
 	static const struct kbd_result waiting = {
 		.err = EALREADY, .epoch = -1,
-		.text = "the change waits for running jobs, and is made when they have ended"
+		.text = "the change is waiting for running jobs, "
+			"and will be applied when they have finished"
 	};
 	u64 token;
 
@@ -939,7 +940,8 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		return;
 	case KBD_REGISTER:
 		if (awaits_others(ctl, &msg, now_ms))
-			answer(ctl, call, EAGAIN, -1, "the controller waits for the other brokers");
+			answer(ctl, call, EAGAIN, -1,
+			       "the controller is waiting for the other brokers");
 		else
 			command(ctl, call, &msg, data, len);
 		return;

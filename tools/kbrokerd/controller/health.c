@@ -15,13 +15,13 @@
 #define PARTITION_SIZE	(KBROKER_TOPIC_NAME_MAX + 16)
 #define START		"kbroker cluster start"
 #define DIVERGED \
-	"Node %d has another history than the cluster. See RESTORED NODES in kbroker-cluster(8)."
+	"Node %d has diverged from the cluster. See RESTORED NODES in kbroker-cluster(8)."
 #define UNREACHED \
 	"The controller cannot connect to broker %d at %s port %u: %s. " \
 	"If the broker lacks that listener, stop it first."
 #define GIVE_UP \
-	" To give up the records that only %s, run 'kbroker cluster elect --unclean --all'."
-#define UNCLEAN		" An unclean election gives up the missing ones."
+	" To discard the records that only %s, run 'kbroker cluster elect --unclean --all'."
+#define UNCLEAN		" An unclean election discards the missing records."
 #define UNCLEAN_ALL	" With --all instead of a partition, the command elects all their leaders."
 #define LOST_LOG \
 	"Partition %s has lost a log, and no active broker has all of its records. " \
@@ -84,12 +84,14 @@ static void put_daemon(struct kbd_buf *buf, const struct kbd_health_daemon *daem
 		report(buf, KBD_FOUND_DIVERGED, daemon->id, NULL, DIVERGED, daemon->id);
 	else if (!daemon->answers && !daemon->reports)
 		report(buf, KBD_FOUND_DAEMON_SILENT, daemon->id, START,
-		       "The daemon of node %d does not answer. Start it. If it runs, check its port, and run 'kbroker cluster status' there. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       "The daemon of node %d does not answer. Start it. "
+		       "If it runs, check its port, and run 'kbroker cluster status' there. "
+		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       daemon->id, daemon->id);
 	else if (!daemon->up)
 		report(buf, KBD_FOUND_DAEMON_BEHIND, daemon->id, NULL,
-		       "The daemon of node %d does not keep up with the cluster's log. If that lasts, its disk may be full or failing.",
-		       daemon->id);
+		       "The daemon of node %d does not keep up with the cluster's log. "
+		       "If this persists, its disk may be full or failing.", daemon->id);
 }
 
 /* Warn if the loss of one rack would cost the Raft majority. Nodes without a rack are not checked. */
@@ -166,7 +168,7 @@ static void report_unreached(struct kbd_buf *buf, const struct kbd_state *state,
 	struct kbd_finding finding = {
 		KBD_FOUND_BROKER_UNREACHED, state->brokers.broker[at].id, START
 	};
-	const char *error = facts->unreached[at] ?: "an earlier try has failed";
+	const char *error = facts->unreached[at] ?: "an earlier attempt failed";
 
 	if (state->level >= KBD_CONDITION_LEVEL) {
 		finding.probe = kbd_probe_kind_name(KBD_PROBE_PEER);
@@ -203,13 +205,16 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 
 	if (broker->fenced && state->rescuing)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL,
-		       "The rescue waits for broker %d. Run there the command that the rescue has printed. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       "The rescue is waiting for broker %d. "
+		       "On that node, run the command that the rescue printed. "
+		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       id, id);
 	else if (broker->fenced && is_explained(facts, at))
 		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL, "Broker %d is not active.", id);
 	else if (broker->fenced || broker->stopping)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
-		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       "Broker %d is %s. Start it. "
+		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       id, broker->fenced ? "not active" : "stopping", id);
 	else if (is_unreached(state, facts, at) && !state->recovering)
 		report_unreached(buf, state, facts, at);
@@ -219,8 +224,8 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 		       "The disk of broker %d is full. Free some space, delete a topic, or lower its retention.", id);
 	if (!broker->fenced && facts->refusing[at])
 		report(buf, KBD_FOUND_BROKER_REFUSES, id, NULL,
-		       "Broker %d cannot carry out a change, such as a new topic. Its disk may be full: its daemon's log has the cause.",
-		       id);
+		       "Broker %d cannot apply a change, such as a new topic. "
+		       "Its disk may be full: its daemon's log has the cause.", id);
 }
 
 /* ---- partitions ---- */
@@ -360,7 +365,7 @@ static void judge_leaderless(struct kbd_buf *buf, const struct kbd_state *state,
 
 	if (tally->last_in_sync.count)
 		len = snprintf(advice, sizeof(advice),
-			       " Start broker%s %.48s, which %s in sync last.",
+			       " Start broker%s %.48s, which %s last in sync.",
 			       one ? "" : "s", kbd_set_text(&tally->last_in_sync, ids),
 			       one ? "was" : "were");
 	if (tally->vacant)
@@ -387,7 +392,8 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 		    " Too few replicas are in sync.");
 	if (tally->behind.count)
 		snprintf(advice, sizeof(advice),
-			 " It lacks broker %d. If that lasts, run 'kbroker broker status' there.",
+			 " Its ISR lacks broker %d. "
+			 "If this persists, run 'kbroker broker status' there.",
 			 find_behind(&behind->topic->partition[behind->partition]));
 	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
 		    "has a replica that is not in sync", "have replicas that are not in sync",
@@ -413,7 +419,7 @@ static void judge_controller(struct kbd_buf *buf, const struct kbd_state *state,
 	if (facts->stalled)
 		report(buf, KBD_FOUND_STALLED, KBD_NO_BROKER, NULL, "No change of metadata can be committed: %s.",
 		       facts->stalled == ENOSPC ? "the disks of most daemons are full" :
-						  "most daemons are silent, or their disks do not respond");
+						  "most daemons or their disks do not respond");
 	if (state->recovering)
 		report(buf, KBD_FOUND_RECOVERING, KBD_NO_BROKER, NULL,
 		       "The cluster is being recovered. No partition has a leader until all brokers have started and reported their logs.");

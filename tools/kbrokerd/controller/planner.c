@@ -333,17 +333,19 @@ void kbd_plan_free(struct kbd_plan *plan)
 }
 
 #define MAINTAINED \
-	"the nodes that could take it are in maintenance or sick: see 'kbroker cluster status'"
+	"the nodes that could host it are in maintenance or unhealthy: see 'kbroker cluster status'"
 #define NO_ROOM \
 	"no suitable node has room for it, since moves fill no disk beyond 85 %: free disk space, or add a node"
 #define NO_LEADER \
-	"it has no leader to copy from: start a node that has its records; if they are lost for good, see 'leave' in kbroker-cluster(8)"
+	"it has no leader to copy from: start a node that has its records; " \
+	"if they are permanently lost, see 'leave' in kbroker-cluster(8)"
 
 const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 {
 	switch (obstacle) {
 	case KBD_STUCK_BROKERS:
-		return "too few nodes can take a replica: add or start a node, or lower the replication factor";
+		return "too few nodes can host a replica: "
+		       "add or start a node, or lower the replication factor";
 	case KBD_STUCK_MAINTENANCE:
 		return MAINTAINED;
 	case KBD_STUCK_SPACE:
@@ -353,9 +355,11 @@ const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 	case KBD_STUCK_LEADER:
 		return NO_LEADER;
 	case KBD_STUCK_SILENT:
-		return "another of its replicas is on a node that is down: start that node, or let it leave";
+		return "another of its replicas is on a node that is down: "
+		       "start that node, or remove it";
 	case KBD_STUCK_WIDE:
 		return "it would have too many replicas during the move: lower the replication factor";
 	}
-	return "the reason is not known to this version: ask on the controller's node";
+	return "this version does not recognize the reason: "
+	       "run the command on the controller's node";
 }

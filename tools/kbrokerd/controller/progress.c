@@ -208,32 +208,36 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 			 "the disk of broker %d has failed: see 'kbroker cluster status'", silent);
 	else if (silent != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
-			 "broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",
+			 "broker %d does not respond: "
+			 "start it, or remove it with 'kbroker cluster leave --id %d'",
 			 silent, silent);
 	else if (survey->blocked.topic)
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u cannot move: %s", survey->blocked.topic->name,
 			 survey->blocked.partition, kbd_plan_obstacle_text(KBD_STUCK_LEADER));
 	else if (reconciler->outvoted)
 		snprintf(text, MESSAGE_SIZE,
-			 "without the leaving node's daemon the others would have no majority: start or remove the silent nodes");
+			 "without the leaving node, the other daemons would have no majority: "
+			 "start or remove the nodes that do not respond");
 	else if (state->goals.heal && survey->aims.outage)
 		snprintf(text, MESSAGE_SIZE,
-			 "healing waits while several nodes are out: start or repair them, or %s",
+			 "healing waits while several nodes are down: start or repair them, or %s",
 			 state->level >= KBD_REPLACE_LEVEL ? "replace them with 'kbroker cluster heal --now LIST'" :
 							     "remove them with 'kbroker cluster leave --id N'");
 	else if (cast && cast->cramped)
 		snprintf(text, MESSAGE_SIZE,
-			 "the brokers stay uneven, since moves fill no disk beyond %d %%: free disk space, or add a node",
-			 KBD_PLAN_FULL_PERCENT);
+			 "the brokers remain unbalanced, since moves fill no disk beyond %d %%: "
+			 "free disk space, or add a node", KBD_PLAN_FULL_PERCENT);
 	else if (unreported != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
-			 "broker %d does not report its sizes: look at its disk and its daemon's log", unreported);
+			 "broker %d does not report its sizes: check its disk and its daemon's log",
+			 unreported);
 	else if (survey->moving && reconciler->lacking != UINT64_MAX && now_ms - reconciler->gained_ms >= STALLED_MS)
 		snprintf(text, MESSAGE_SIZE,
 			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");
 	else if (!cast && !survey->repairs && !survey->moving && share_waits(state, &survey->aims))
 		snprintf(text, MESSAGE_SIZE,
-			 "new nodes get no share while broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",
+			 "new nodes get no replicas while broker %d does not respond: "
+			 "start it, or remove it with 'kbroker cluster leave --id %d'",
 			 survey->aims.silent, survey->aims.silent);
 }
 

@@ -430,20 +430,20 @@ static void put_verdict(struct round *round, unsigned int at, u32 verdict)
 {
 	const struct kbd_chart *chart = &round->reconciler->verdicts.chart[at];
 	const struct kbd_broker *broker = &round->state->brokers.broker[at];
-	char news[KBD_FINDING_TEXT_MAX + 1] = "is sick. ";
+	char news[KBD_FINDING_TEXT_MAX + 1] = "is unhealthy. ";
 	size_t len = strlen(news);
 
 	if (verdict & ~broker->flags)
 		kbd_sickness_describe(chart, news + len, sizeof(news) - len);
 	else
-		snprintf(news, sizeof(news), "%s", verdict ? "is recovering" : "is well again");
+		snprintf(news, sizeof(news), "%s", verdict ? "is recovering" : "is healthy again");
 	put_node(round, broker->id, (broker->flags & ~KBD_NODE_VERDICT) | verdict, news);
 }
 
 static void put_unreached(struct round *round, const struct kbd_broker *broker)
 {
 	put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
-		 "cannot be reached: giving its leaderships to other brokers");
+		 "cannot be reached: electing new leaders for its partitions");
 }
 
 /* Bad news gets a step of its own, which waits for no jobs. Steps that do wait are made again. */
@@ -509,11 +509,13 @@ static void reconcile_brokers(struct round *round, bool balanced)
 		else if (reach == KBD_REACH_YES && (broker->flags & KBD_NODE_IS_UNREACHED))
 			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_UNREACHED, "can be reached");
 		else if (balanced && aims->state[i] == KBD_PLAN_ALIVE && (broker->flags & KBD_NODE_IS_NEW))
-			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_NEW, "has got its share");
+			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_NEW,
+				 "has received its share of the replicas");
 		else if (needs_healing(round, i))
 			put_node(round, broker->id, KBD_NODE_IS_REPLACED | verdict,
 				 !broker->fenced ? "has had no disk for too long: replacing it" :
-				 "has been silent for too long: making its replicas again on other brokers");
+				 "has been unreachable for too long: "
+				 "recreating its replicas on other brokers");
 	}
 }
 

@@ -8,10 +8,12 @@
 
 #define DISK		"The disk of node %d "
 #define WRITE		"a synced write in %s "
-#define WAS_SICK	"Node %d was sick. It leads again when it has been well for %llu seconds."
-#define UNHEARD		"Node %d was sick, and the results of its probes no longer arrive."
-#define MOST_SICK	"Most brokers are sick, so nothing moves%s. They may share a cause."
-#define HAD_FAILED	DISK "did not work when its broker was last seen. Check it before a start."
+#define WAS_SICK \
+	"Node %d was unhealthy. It can lead again after it has been healthy for %llu seconds."
+#define UNHEARD		"Node %d was unhealthy, and the results of its probes no longer arrive."
+#define MOST_SICK	"Most brokers are unhealthy, so nothing moves%s. They may share a cause."
+#define HAD_FAILED \
+	DISK "did not work when its broker was last seen. Check it before a restart."
 #define DELAYED		"Replication %s node %d is slow: commits on node %d waited for node %d " \
 			"during %u of the last %u seconds. Check packet loss, bandwidth and load."
 
@@ -24,14 +26,14 @@ static const struct {
 } words[KBD_SYMPTOMS] = {
 	[KBD_DISK_FAILS] = { KBD_FOUND_DISK_FAILED, NULL,
 			     " Stop the node, repair or replace the disk, and start it again." },
-	[KBD_DISK_HANGS] = { KBD_FOUND_DISK_FAILED, "a synced write does not end",
+	[KBD_DISK_HANGS] = { KBD_FOUND_DISK_FAILED, "a synced write does not complete",
 			     " Check the device, and whether the file system is frozen." },
 	[KBD_DISK_LAGS] = { KBD_FOUND_DISK_SLOW, "synced writes are slow",
 			    " Check the device, and what else uses it." },
 	[KBD_LINK_FAILS] = { KBD_FOUND_LINK_FAILED, NULL,
 			     " Check its link: firewalls, MTU, packet loss and bandwidth." },
 	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL,
-				 " If a daemon has ended, start it.", "kbroker cluster start" },
+				 " If a daemon has exited, start it.", "kbroker cluster start" },
 };
 
 static void describe(const struct kbd_chart *chart, enum kbd_symptom symptom,

@@ -152,7 +152,7 @@ static void returned(void *arg, struct kbd_frames *conn, u64 token, u8 flags, co
 	kbd_frames_close(conn);
 	echo->frames = NULL;
 	if (len != sizeof(message) || memcmp(data, message, len))
-		end(echo, "its bytes have changed");
+		end(echo, "the message was corrupted");
 	else if (token == 1 && at >= 0 && echo->daemon->conf.self.tls == KBROKER_CLUSTER_TLS_OFF)
 		try_broker(echo, state->member[at]);
 	else

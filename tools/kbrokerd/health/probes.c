@@ -513,7 +513,7 @@ static void forget(struct kbd_probes *probes)
 	probes->client_helper.pace = (struct pace){ 0 };
 	probes->disk = (struct record){ .probe.kind = KBD_PROBE_DISK, .since_ms = probes->now_ms };
 	snprintf(disk->name, sizeof(disk->name), "%.*s", KBD_PROBE_NAME_MAX,
-		 *dir ? dir : "the directory of the logs");
+		 *dir ? dir : "the log directory");
 	memset(probes->listener, 0, sizeof(probes->listener));
 	probes->token_pace = (struct pace){ 0 };
 	probes->keys_fine_ms = probes->now_ms;

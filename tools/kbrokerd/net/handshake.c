@@ -56,15 +56,15 @@ static gnutls_alert_description_t describe(unsigned int status, const char *host
 		const char *text;
 	} faults[] = {
 		{ GNUTLS_CERT_SIGNER_NOT_FOUND | GNUTLS_CERT_SIGNATURE_FAILURE, GNUTLS_A_UNKNOWN_CA,
-		  "was not issued by an authority that this node trusts: compare the token and --ca" },
+		  "was not issued by a CA that this node trusts: compare the token and --ca" },
 		{ GNUTLS_CERT_REVOKED, GNUTLS_A_CERTIFICATE_REVOKED, "was revoked" },
 		{ GNUTLS_CERT_EXPIRED, GNUTLS_A_CERTIFICATE_EXPIRED, "has expired, or a clock is wrong" },
 		{ GNUTLS_CERT_NOT_ACTIVATED, GNUTLS_A_CERTIFICATE_EXPIRED,
 		  "is not valid yet: compare the clocks of both machines" },
 		{ GNUTLS_CERT_PURPOSE_MISMATCH, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
-		  "is not one for both servers and clients (extendedKeyUsage)" },
+		  "is not valid for both servers and clients (extendedKeyUsage)" },
 		{ GNUTLS_CERT_UNEXPECTED_OWNER, GNUTLS_A_BAD_CERTIFICATE,
-		  "is not for the node's address: it needs subjectAltName=%s:%s" },
+		  "is not valid for the node's address: it needs subjectAltName=%s:%s" },
 		{ ~0U, GNUTLS_A_BAD_CERTIFICATE, "is invalid" },
 	};
 	size_t i = 0;
@@ -167,14 +167,17 @@ static void fail(struct kbd_handshake *hs, int err)
 				  describe(hs->status, hs->host, hs->secured.blame, fault));
 		snprintf(why, sizeof(why), "its certificate %s", fault);
 	} else if (err == GNUTLS_E_FATAL_ALERT_RECEIVED) {
-		snprintf(why, sizeof(why), "it has refused the handshake of TLS, and its log says why: %s",
+		snprintf(why, sizeof(why),
+			 "it refused the TLS handshake; its log has the reason: %s",
 			 gnutls_alert_get_name(gnutls_alert_get(hs->session)));
 	} else if (err == GNUTLS_E_PREMATURE_TERMINATION || err == GNUTLS_E_PULL_ERROR || err == GNUTLS_E_PUSH_ERROR) {
-		snprintf(why, sizeof(why), "%s",
-			 hs->began ? "it has closed the connection during the handshake" : "it does not use TLS");
+		/* A daemon without TLS and one that has just stopped both close without a word. */
+		snprintf(why, sizeof(why), "it has closed the connection %s",
+			 hs->began ? "during the handshake" :
+				     "without a handshake: it does not use TLS, or has stopped");
 	} else {
 		gnutls_alert_send_appropriate(hs->session, err);
-		snprintf(why, sizeof(why), "the handshake of TLS has failed: %s", gnutls_strerror(err));
+		snprintf(why, sizeof(why), "the TLS handshake failed: %s", gnutls_strerror(err));
 	}
 	finish(hs, NULL, why);
 }

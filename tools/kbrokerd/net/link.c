@@ -28,7 +28,7 @@
 /* Bits of the byte that the server sends after the TLS handshake: enum kbroker_cluster_tls, and clients_tls */
 #define MODE_MASK	0x03
 #define MODE_CLIENTS	0x04
-#define NO_CERTIFICATE	"this node has no certificate that it can use"
+#define NO_CERTIFICATE	"this node has no usable certificate"
 
 /**
  * struct kbd_link - a connection that is being authenticated
@@ -132,7 +132,7 @@ static int explain(struct kbd_link *link, const char *why)
 {
 	snprintf(link->peer.why, sizeof(link->peer.why), "%s", why);
 	if (link->self->note)
-		link->self->note(link->purpose ? "no connection with TLS to %s: %s" : "refused %s: %s",
+		link->self->note(link->purpose ? "no TLS connection to %s: %s" : "refused %s: %s",
 				 link->host, why);
 	return -EKEYREJECTED;
 }
@@ -467,7 +467,8 @@ static int check_name(struct kbd_link *link)
 	if (!link->certificate || !*link->peer.address ||
 	    gnutls_x509_crt_check_hostname(link->certificate, kbd_host(link->peer.address, host)))
 		return 0;
-	return explain(link, "its certificate is not for the address that it has in the cluster");
+	return explain(link,
+		       "its certificate is not valid for the address that it has in the cluster");
 }
 
 static int server_address(struct kbd_link *link)

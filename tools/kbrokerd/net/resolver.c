@@ -137,7 +137,7 @@ static void forget_lookups(void)
 	struct name *name;
 
 	if (report)
-		report("kbrokerd-names was killed, and has been started again");
+		report("kbrokerd-names was killed, and has been restarted");
 	for (name = names; name < names + n_names; name++)
 		name->open = false;
 }

@@ -127,7 +127,8 @@ static void written(struct kbd_promise_log *promise_log, int err)
 
 	if (err && !promise_log->failed) {
 		snprintf(text, sizeof(text),
-			 "cannot write %.300s/.kbrokerd: %s; an old copy of this daemon's directory will not be noticed",
+			 "cannot write %.300s/.kbrokerd: %s; "
+			 "an old copy of this daemon's directory will not be detected",
 			 promise_log->dir, strerror(-err));
 		promise_log->ops->log(promise_log->arg, text);
 	}

@@ -317,7 +317,7 @@ int __wrap_uvSegmentTruncate(void *uv, void *segment, raft_index index)
 	int rv = __real_uvSegmentTruncate(uv, segment, index);
 
 	if (rv)
-		give_up(the_log, rv, "cannot cut a segment");
+		give_up(the_log, rv, "cannot truncate a segment");
 	return 0;
 }
 
@@ -778,7 +778,9 @@ static void watch_room(struct kbd_raft *log)
 		return;
 	log->prepared = kbd_raft_prepare_segments(&log->promise_log.io);
 	if (!log->prepared && !log->prepare_ms)
-		log->ops->log(log->arg, "the disk is too full for the cluster's log: this daemon waits for 8 MiB");
+		log->ops->log(log->arg,
+			      "the disk is too full for the cluster's log: "
+			      "this daemon waits until 8 MiB are free");
 	log->prepare_ms = now + PREPARE_MS;
 }
 

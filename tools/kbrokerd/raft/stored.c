@@ -244,7 +244,7 @@ static int load(struct raft_io *io, const char *name, struct kbd_stored_log *log
 	    io->load(io, &log->term, &vote, &snapshot, &start, &entries, &count))
 		return fail("read", name, io->errmsg);
 	if (snapshot && kbd_snapshot_is_damaged(snapshot->bufs[0].base, snapshot->bufs[0].len)) {
-		snprintf(why, KBD_WHY_SIZE, "its snapshot is damaged");
+		snprintf(why, KBD_WHY_SIZE, "its snapshot is corrupt");
 	} else if (snapshot) {
 		log->state = kbd_state_load(snapshot->bufs[0].base, snapshot->bufs[0].len, why);
 		log->last = snapshot->index;

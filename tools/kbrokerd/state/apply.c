@@ -339,7 +339,9 @@ static void apply_register(struct kbd_applying *apply)
 	if (memcmp(reg.cluster, state->cluster_id, KBD_UUID_SIZE))
 		return kbd_refuse(apply, EXDEV, "broker %d belongs to another cluster", reg.id);
 	if (kbd_goals_departed(state, reg.id))
-		return kbd_refuse(apply, EIDRM, "node %d has left the cluster: stop it, or let it join again", reg.id);
+		return kbd_refuse(apply, EIDRM,
+				  "node %d has left the cluster: "
+				  "stop it, or join it to the cluster again", reg.id);
 	if (state->recovering && reg.previous >= state->next_epoch && reg.previous < BROKER_EPOCH_MAX)
 		state->next_epoch = reg.previous + 1;
 	/* An epoch that was never assigned means that this state is outdated. The broker would lose newer topics. */
@@ -483,7 +485,7 @@ static void apply_found(struct kbd_applying *apply)
 	kbd_open(&msg->attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
 	broker = kbd_broker_find(&state->brokers, kbd_u32(&peer[KBROKER_A_PEER_ID]));
 	if (!state->recovering || !broker || broker->epoch != (s64)kbd_u64(&peer[KBROKER_A_PEER_EPOCH]))
-		return kbd_refuse(apply, ESTALE, "the controller does not wait for this report");
+		return kbd_refuse(apply, ESTALE, "the controller is not waiting for this report");
 	if (state->found.len + msg->len > KBD_FOUND_BYTES_MAX)
 		return kbd_refuse(apply, E2BIG, "the brokers have reported too many topics");
 	while (kbd_each(msg->body, msg->len, &pos, &attr))
@@ -559,7 +561,9 @@ static void apply_entries(struct kbd_applying *apply)
 			return kbd_refuse(apply, EINVAL, "an entry has no name");
 		value = (const char *)entry[KBROKER_A_ENTRY_VALUE].data;
 		if (kbd_entries_has_changed(entries, kbd_text(&entry[KBROKER_A_ENTRY_NAME]), value, base))
-			return kbd_refuse(apply, ESTALE, "somebody else has changed this in the meantime; try again");
+			return kbd_refuse(apply, ESTALE,
+					  "another request has changed this in the meantime; "
+					  "try again");
 		named += !!value;
 	}
 	if (named > KBD_ENTRIES_MAX - entries->count)

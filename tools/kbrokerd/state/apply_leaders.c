@@ -223,7 +223,8 @@ static const char *why_not_leader(u32 flags)
 		return "in maintenance";
 	if (flags & KBD_NODE_IS_UNREACHED)
 		return "not reachable";
-	return flags & KBD_NODE_IS_SICK ? "sick, or was so lately" : "not active or not in sync";
+	return flags & KBD_NODE_IS_SICK ? "unhealthy, or was recently" :
+					  "not active or not in sync";
 }
 
 /* Refuse the command if the election did not give @part the requested leader. */
@@ -231,7 +232,8 @@ static void check_elected(struct kbd_applying *apply, const struct kbd_partition
 {
 	if (kbd_partition_waits(part, &apply->state->brokers))
 		kbd_refuse(apply, EAGAIN,
-			   "the controller waits for the logs of other replicas: start their brokers, or try again later");
+			   "the controller is waiting for the logs of other replicas: "
+			   "start their brokers, or try again later");
 	else if (part->leader == KBD_NO_BROKER)
 		kbd_refuse(apply, EHOSTUNREACH, "no active broker has a replica%s",
 			   unclean ? "" : " with all committed records");
@@ -319,7 +321,8 @@ static bool refuse_drop(struct kbd_applying *apply, const struct kbd_partition *
 	for (i = 0; kbd_set_has(&next.isr, part->isr.id[i]);)
 		i++;
 	kbd_refuse(apply, EBUSY,
-		   "this would drop broker %d, which is in sync, while others of the list are not: wait for those, or keep broker %d in the list",
+		   "this would remove broker %d, which is in sync, while other brokers in the list "
+		   "are not: wait for them, or keep broker %d in the list",
 		   part->isr.id[i], part->isr.id[i]);
 	return true;
 }

@@ -24,7 +24,7 @@ _CAUSES: Causes = {
     errno.ENOENT: _GONE,
     errno.ENODEV: _GONE,
     errno.ENXIO: _GONE,
-    errno.EACCES: (_errors.AccessDenied, "the topic's mode or the ACLs do not allow it to this user"),
+    errno.EACCES: (_errors.AccessDenied, "the topic's mode or the ACLs deny this user access"),
     errno.EPERM: (_errors.AccessDenied, None),
     errno.ECANCELED: (_errors.TransactionAborted, "the transaction was aborted, as after a failed "
                       "record, its timeout, or a stop or restart of the broker"),

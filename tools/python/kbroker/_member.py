@@ -39,7 +39,7 @@ class Member(Reader[Record]):
     _KIND = "member"
     _CAUSES: Causes = {**READ_CAUSES, errno.ESTALE: (
         _errors.PartitionsLost,
-        "max_poll has passed or the broker was away, and the partitions have moved")}
+        "max_poll has passed or the broker was down, and the partitions have moved")}
 
     def __init__(self, topic: str, group: str, *, max_poll: float | None = None, idle: float | None = None,
                  wait: bool = False, devices: str | os.PathLike[str] | None = None) -> None:
@@ -114,8 +114,8 @@ class Member(Reader[Record]):
         if not result:
             self._held, self._repeats = None, False
         if result == -errno.ESTALE and (not self._max_poll or self._is_away()):
-            warn(f"the broker was away before a commit of the group {self.group!r}, so its last "
-                 "record comes again")
+            warn(f"the broker was down before a commit of the group {self.group!r}, so its last "
+                 "record will be delivered again")
         elif result < 0:
             raise failure(result, f"commit for the group {self.group!r}", self._CAUSES)
 

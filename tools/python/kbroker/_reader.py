@@ -27,9 +27,9 @@ _ASK_AGAIN = 0.25
 READ_CAUSES: Causes = {
     errno.EPIPE: (_errors.RecordsLost, "retention has removed records before they were read, or "
                                        "the log has lost its end, or was replaced or compacted, "
-                                       "while the broker was away"),
-    errno.EBADMSG: (_errors.Error, "a batch is damaged"),
-    errno.EFBIG: (_errors.Error, "a batch is damaged, or too large to unpack"),
+                                       "while the broker was down"),
+    errno.EBADMSG: (_errors.Error, "a batch is corrupt"),
+    errno.EFBIG: (_errors.Error, "a batch is corrupt, or too large to decompress"),
 }
 
 

@@ -102,7 +102,7 @@ class Transaction:
             if party._is_leaving():
                 return False
             if party._transaction:
-                raise RuntimeError(f"{party._name} is in a transaction already")
+                raise RuntimeError(f"{party._name} is already in a transaction")
         self._wanted, self._left, self._outcome = True, False, Outcome()
         for party in self._parties:
             party._transaction = self

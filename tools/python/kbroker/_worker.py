@@ -56,8 +56,8 @@ class Worker(Reader[Job]):
         self._on_stuck = on_stuck
         self._told = False
         self._causes: Causes = {**READ_CAUSES, errno.EBADE: (
-            _errors.NotOrdered, f"it has no order by key; 'kbroker group alter {group} "
-                                "--config share.order.by.key=true' switches that on")}
+            _errors.NotOrdered, f"it is not ordered by key; 'kbroker group alter {group} "
+                                "--config share.order.by.key=true' enables that")}
         flags = (_library.OPEN_WAIT if wait else 0) | (_library.OPEN_ORDERED if ordered else 0)
         config = _library.WorkerConfig(ctypes.sizeof(_library.WorkerConfig), self._mount, jobs,
                                        milliseconds("lock", lock or None), flags)
@@ -109,7 +109,7 @@ class Worker(Reader[Job]):
     def _store(self) -> None:
         result = self._ask(self._lib.kbroker_worker_commit)
         if result < 0:
-            lost = _errors.JobLost, "an answer may have been lost, so its job may come again"
+            lost = _errors.JobLost, "an answer may have been lost, so its job may run again"
             raise failure(result, f"commit for the group {self.group!r}", {errno.ESTALE: lost})
 
     def _ask(self, work: Callable[[ctypes.c_void_p], int]) -> int:
@@ -219,7 +219,7 @@ class Worker(Reader[Job]):
 
         def send(pointer: ctypes.c_void_p) -> int:
             if job._answered:
-                raise RuntimeError(f"cannot {action}: it was answered already")
+                raise RuntimeError(f"cannot {action}: it was already answered")
             # A late answer must not count for a later delivery of the job to this worker.
             result = -errno.ESTALE
             if place in self._held and self._held[place]() is job:
