@@ -23,7 +23,7 @@ from tap import plan, say
 
 TOP = os.path.abspath(f"{__file__}/../../../..")
 DIR = "/var/lib/kbroker"
-ELSEWHERE = ("echo hello | kcat", "make ", "rmmod ")
+ELSEWHERE = ("echo hello | kcat", "kcat -b localhost:9092 -C -t news", "make ", "rmmod ")
 
 
 def fenced(text):
