@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 
 #include "backup/browse.h"
+#include "backup/choose_backup.h"
 #include "backup/format/tree.h"
-#include "backup/history.h"
 #include "backup/tiered.h"
 #include "kbroker.h"
 

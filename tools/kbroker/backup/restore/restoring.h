@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #include "backup/broker_info.h"
-#include "backup/history.h"
+#include "backup/choose_backup.h"
 #include "backup/tiered.h"
 #include "kbroker.h"
 

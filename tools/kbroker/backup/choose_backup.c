@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The choice of a backup; see history.h. */
+/* The choice of a backup; see choose_backup.h. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/choose_backup.h"
 #include "backup/format/branch.h"
-#include "backup/history.h"
 #include "kbroker.h"
 
 static void shrink(struct kb_manifest *manifest)

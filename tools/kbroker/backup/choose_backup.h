@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Choosing the backup for a command that names none. */
-#ifndef KBROKER_TOOL_BACKUP_HISTORY_H
-#define KBROKER_TOOL_BACKUP_HISTORY_H
+#ifndef KBROKER_TOOL_BACKUP_CHOOSE_BACKUP_H
+#define KBROKER_TOOL_BACKUP_CHOOSE_BACKUP_H
 
 #include "backup/choice.h"
 #include "backup/format/archive.h"
@@ -43,4 +43,4 @@ bool kb_history_is_alternative(const struct kb_history *history, const struct kb
 /** kb_choice_unmatched() - the first pattern that matches no topic of @manifest, or NULL */
 const char *kb_choice_unmatched(const struct kb_choice *choice, const struct kb_manifest *manifest);
 
-#endif /* KBROKER_TOOL_BACKUP_HISTORY_H */
+#endif /* KBROKER_TOOL_BACKUP_CHOOSE_BACKUP_H */
