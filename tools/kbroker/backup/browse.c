@@ -132,7 +132,7 @@ int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, c
 	};
 	const char *id = kb_opt_get("backup"), *pattern;
 	struct kb_manifest manifest = { 0 };
-	struct kb_history history = { 0 };
+	struct kb_backups backups = { 0 };
 	struct kb_choice choice = { 0 };
 	int ret = KB_OK;
 	size_t index;
@@ -146,9 +146,10 @@ int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, c
 		return ret;
 	}
 	ret = id ? kb_archive_find(&b.archive, id, &index) :
-	      kb_history_load(&b.archive, &history) ?: kb_history_choose(&history, &choice, KB_UNTIL_NONE, &index);
+	      kb_backups_load(&b.archive, &backups) ?:
+	      kb_choose_backup(&backups, &choice, KB_UNTIL_NONE, &index);
 	ret = ret ?: kb_archive_load(&b.archive, index, true, &manifest) ?: browse(&b, &manifest);
-	kb_history_free(&history);
+	kb_backups_free(&backups);
 	free(choice.patterns);
 	kb_manifest_free(&manifest);
 	kb_listings_clear(&b.listings);

@@ -18,29 +18,31 @@ static void shrink(struct kb_manifest *manifest)
 		json_array_clear(manifest->settings[i]);
 }
 
-int kb_history_load(const struct kb_archive *archive, struct kb_history *history)
+int kb_backups_load(const struct kb_archive *archive, struct kb_backups *backups)
 {
 	size_t i;
 	int err;
 
-	*history = (struct kb_history) { archive, kb_alloc(archive->count * sizeof(*history->list)) };
+	backups->archive = archive;
+	backups->list = kb_alloc(archive->count * sizeof(*backups->list));
 	for (i = archive->count; i--;) {
-		err = kb_interrupted() ? -EINTR : kb_archive_read(archive, i, false, &history->list[i]);
+		err = kb_interrupted() ? -EINTR :
+		      kb_archive_read(archive, i, false, &backups->list[i]);
 		if (!err)
-			shrink(&history->list[i]);
+			shrink(&backups->list[i]);
 		else if (err != -EPROTONOSUPPORT && !kb_run_is_lost(archive->store, err))
 			return kb_archive_refuse(err);
 	}
 	return KB_OK;
 }
 
-void kb_history_free(struct kb_history *history)
+void kb_backups_free(struct kb_backups *backups)
 {
 	size_t i;
 
-	for (i = 0; history->list && i < history->archive->count; i++)
-		kb_manifest_free(&history->list[i]);
-	free(history->list);
+	for (i = 0; backups->list && i < backups->archive->count; i++)
+		kb_manifest_free(&backups->list[i]);
+	free(backups->list);
 }
 
 const char *kb_choice_unmatched(const struct kb_choice *choice, const struct kb_manifest *manifest)
@@ -62,32 +64,32 @@ static bool fits(const struct kb_manifest *manifest, const struct kb_choice *cho
 	return manifest->id[0] && !kb_choice_unmatched(choice, manifest);
 }
 
-bool kb_history_is_alternative(const struct kb_history *history, const struct kb_choice *choice, size_t index,
-			       size_t other)
+bool kb_is_alternative(const struct kb_backups *backups, const struct kb_choice *choice,
+		       size_t index, size_t other)
 {
-	const struct kb_manifest *a = &history->list[index], *b = &history->list[other];
+	const struct kb_manifest *a = &backups->list[index], *b = &backups->list[other];
 
 	return a->id[0] && fits(b, choice) &&
 	       (choice->count ? !strcmp(a->origin, b->origin) : kb_manifests_alike(a, b));
 }
 
 /* Only the operator knows which of two copies of a broker is the right one. */
-static int check_branches(const struct kb_history *history, const struct kb_choice *choice,
+static int check_branches(const struct kb_backups *backups, const struct kb_choice *choice,
 			  size_t index)
 {
-	const struct kb_manifest *newest = &history->list[index], *cut = NULL;
+	const struct kb_manifest *newest = &backups->list[index], *cut = NULL;
 	size_t i = index;
 
 	while (i--) {
-		const struct kb_manifest *other = &history->list[i];
+		const struct kb_manifest *other = &backups->list[i];
 
-		if (!kb_history_is_alternative(history, choice, index, i))
+		if (!kb_is_alternative(backups, choice, index, i))
 			continue;
 		if (kb_are_rivals(kb_lineage_of(other), kb_lineage_of(newest)))
 			return kb_fail(EINVAL, "choose one with --backup",
-				       "%s has backups of copies that differ: %s at %s, %s at %s",
-				       history->archive->store->location, newest->id, newest->host,
-				       other->id, other->host);
+				       "%s has backups of diverged copies of a broker: "
+				       "%s at %s, %s at %s", backups->archive->store->location,
+				       newest->id, newest->host, other->id, other->host);
 		if (!cut && other->branch != newest->branch && kb_manifests_alike(other, newest))
 			cut = other;
 	}
@@ -97,10 +99,11 @@ static int check_branches(const struct kb_history *history, const struct kb_choi
 	return KB_OK;
 }
 
-int kb_history_choose(const struct kb_history *history, const struct kb_choice *choice, int64_t until, size_t *index)
+int kb_choose_backup(const struct kb_backups *backups, const struct kb_choice *choice,
+		     int64_t until, size_t *index)
 {
-	const struct kb_manifest *list = history->list, *newest;
-	const struct kb_archive *archive = history->archive;
+	const struct kb_manifest *list = backups->list, *newest;
+	const struct kb_archive *archive = backups->archive;
 	size_t i;
 
 	for (i = archive->count; i && list[i - 1].id[0] && !fits(&list[i - 1], choice); i--)
@@ -112,14 +115,15 @@ int kb_history_choose(const struct kb_history *history, const struct kb_choice *
 	*index = --i;
 	newest = &list[i];
 	while (newest->id[0] && i--) {
-		if (fits(&list[i], choice) && !kb_history_is_alternative(history, choice, newest - list, i) &&
+		if (fits(&list[i], choice) &&
+		    !kb_is_alternative(backups, choice, newest - list, i) &&
 		    (*newest->selection || strcmp(newest->origin, list[i].origin)))
 			return kb_fail(EINVAL, "choose one with --backup; 'kbroker backup list' shows them",
 				       "%s has backups of several brokers or choices of topics, such as %s and %s",
 				       archive->store->location, newest->id, list[i].id);
 		if (list[*index].id[0] && list[*index].started >= until &&
-		    (!list[i].id[0] || kb_history_is_alternative(history, choice, newest - list, i)))
+		    (!list[i].id[0] || kb_is_alternative(backups, choice, newest - list, i)))
 			*index = i;
 	}
-	return check_branches(history, choice, newest - list);
+	return check_branches(backups, choice, newest - list);
 }

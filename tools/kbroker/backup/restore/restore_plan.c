@@ -120,16 +120,17 @@ static bool warn_of_namesake(const struct kb_restoring *r, const struct kb_manif
 }
 
 /* A pattern can match more in the last backup of all topics than in a later one of some. */
-static void name_left_out(struct kb_restoring *r, const struct kb_history *history, size_t index)
+static void name_left_out(struct kb_restoring *r, const struct kb_backups *backups, size_t index)
 {
-	const struct kb_manifest *chosen = &history->list[index], *all;
+	const struct kb_manifest *chosen = &backups->list[index], *all;
 	size_t i = index, t;
 
 	if (!chosen->id[0] || !*chosen->selection || !r->choice.count)
 		return;
-	while (i-- && !(kb_history_is_alternative(history, &r->choice, index, i) && !*history->list[i].selection))
+	while (i-- && !(kb_is_alternative(backups, &r->choice, index, i) &&
+			!*backups->list[i].selection))
 		;
-	all = i < index ? &history->list[i] : chosen;
+	all = i < index ? &backups->list[i] : chosen;
 	for (t = 0; t < all->count; t++) {
 		const char *name = all->topics[t].topic.name;
 
@@ -150,9 +151,9 @@ static bool goes_further(const struct kb_saved_topic *newer, const struct kb_sav
 }
 
 /* The newest backup that has all topics of the command line need not be the newest of each. */
-static void name_stale(struct kb_restoring *r, const struct kb_history *history, size_t index)
+static void name_stale(struct kb_restoring *r, const struct kb_backups *backups, size_t index)
 {
-	const struct kb_manifest *chosen = &history->list[index];
+	const struct kb_manifest *chosen = &backups->list[index];
 	size_t t, i;
 
 	for (t = 0; t < chosen->count && r->until == KB_UNTIL_NONE; t++) {
@@ -160,9 +161,9 @@ static void name_stale(struct kb_restoring *r, const struct kb_history *history,
 
 		for (i = r->archive.count - 1; i > index; i--) {
 			/* A backup that has all of them was made after an interrupted restore had begun. */
-			if (kb_history_is_alternative(history, &r->choice, index, i) || !r->choice.count)
+			if (kb_is_alternative(backups, &r->choice, index, i) || !r->choice.count)
 				continue;
-			newer = kb_manifest_find(&history->list[i], saved->topic.name);
+			newer = kb_manifest_find(&backups->list[i], saved->topic.name);
 			if (newer)
 				break;
 		}
@@ -170,29 +171,30 @@ static void name_stale(struct kb_restoring *r, const struct kb_history *history,
 		    !memcmp(newer->topic.id, saved->topic.id, sizeof(saved->topic.id)) &&
 		    goes_further(newer, saved))
 			kb_restore_lacks(r,
-					 "the newest records of topic %s, which backup %lld has; restore it by itself",
-					 saved->topic.name, atoll(history->list[i].id));
+					 "the newest records of topic %s, which backup %lld has; "
+					 "restore it separately", saved->topic.name,
+					 atoll(backups->list[i].id));
 	}
 }
 
-static int find_backup(struct kb_restoring *r, struct kb_history *history, size_t *index)
+static int find_backup(struct kb_restoring *r, struct kb_backups *backups, size_t *index)
 {
 	size_t i;
 
 	if (!r->archive.count)
 		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", r->archive.store->location);
-	if (kb_history_load(&r->archive, history))
+	if (kb_backups_load(&r->archive, backups))
 		return KB_REFUSED;
-	for (i = r->archive.count; i && !was_begun(r, &history->list[i - 1]); i--)
+	for (i = r->archive.count; i && !was_begun(r, &backups->list[i - 1]); i--)
 		;
 	*index = i - 1;
-	if (!i && kb_history_choose(history, &r->choice, r->until, index))
+	if (!i && kb_choose_backup(backups, &r->choice, r->until, index))
 		return KB_REFUSED;
-	name_left_out(r, history, *index);
-	name_stale(r, history, *index);
+	name_left_out(r, backups, *index);
+	name_stale(r, backups, *index);
 	for (i = *index; i--;)
-		if (kb_history_is_alternative(history, &r->choice, *index, i) &&
-		    warn_of_namesake(r, &history->list[*index], &history->list[i]))
+		if (kb_is_alternative(backups, &r->choice, *index, i) &&
+		    warn_of_namesake(r, &backups->list[*index], &backups->list[i]))
 			break;
 	return KB_OK;
 }
@@ -221,15 +223,15 @@ static int load_manifest(struct kb_restoring *r, size_t index)
 static int load_backup(struct kb_restoring *r)
 {
 	const char *id = kb_opt_get("backup");
-	struct kb_history history = { 0 };
+	struct kb_backups backups = { 0 };
 	size_t index;
 	int ret;
 
-	ret = (id ? kb_archive_find(&r->archive, id, &index) : find_backup(r, &history, &index)) ?:
+	ret = (id ? kb_archive_find(&r->archive, id, &index) : find_backup(r, &backups, &index)) ?:
 	      load_manifest(r, index);
 	if (ret == KB_OK && r->until != KB_UNTIL_NONE)
-		ret = kb_restore_extend(r, &history, index);
-	kb_history_free(&history);
+		ret = kb_restore_extend(r, &backups, index);
+	kb_backups_free(&backups);
 	return ret;
 }
 

@@ -221,7 +221,7 @@ static int take_next(struct kb_restoring *r, size_t index, bool first)
 	return ret;
 }
 
-int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, size_t index)
+int kb_restore_extend(struct kb_restoring *r, const struct kb_backups *backups, size_t index)
 {
 	struct kb_manifest *manifest = &r->manifest;
 	bool early = manifest->started < r->until, first = true;
@@ -236,12 +236,12 @@ int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, 
 			part->covered = early ? part->end : INT64_MAX;
 		}
 	}
-	for (i = 0; history->list && i < r->archive.count; i++) {
-		const struct kb_manifest *other = &history->list[i];
+	for (i = 0; backups->list && i < r->archive.count; i++) {
+		const struct kb_manifest *other = &backups->list[i];
 
 		r->predated |= other->id[0] && other->started < r->until && !strcmp(other->origin, manifest->origin);
 		if (!early || i <= index || other->started < r->until ||
-		    !kb_history_is_alternative(history, &r->choice, index, i))
+		    !kb_is_alternative(backups, &r->choice, index, i))
 			continue;
 		if (take_next(r, i, first))
 			return KB_REFUSED;

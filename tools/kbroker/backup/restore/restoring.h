@@ -124,9 +124,9 @@ bool kb_restore_leaves_out(const char *what);
 /**
  * kb_restore_extend() - add the records of the following backup to @r->manifest, so that it reaches the time of --until
  *
- * @index is the position of @r->manifest in @history.
+ * @index is the position of @r->manifest in @backups.
  */
-int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, size_t index);
+int kb_restore_extend(struct kb_restoring *r, const struct kb_backups *backups, size_t index);
 /** kb_restore_check_cover() - warn if the backups may lack records that @target had at the time of --until */
 void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_target *target);
 
