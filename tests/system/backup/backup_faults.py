@@ -107,7 +107,7 @@ def full_disk():
         ends_with("a first backup fills the disk", 1, ("backup", f"{PLACE}-full", "--jobs", "1", "--topic", "a", "--topic", "big"), "prune")
         equal("a prune frees it", as_json("backup", "prune", f"{PLACE}-full")["removed_objects"], 1)
         kbroker("backup", f"{PLACE}-full", "--topic", "small")
-        ends_with("a full disk is named", 1, ("backup", f"{PLACE}-full"), "No space left", "earlier backups are whole")
+        ends_with("a full disk is named", 1, ("backup", f"{PLACE}-full"), "No space left", "earlier backups are intact")
         equal("and nothing is left half written", glob.glob(f"{PLACE}-full/**/*.part", recursive=True), [])
         ends_with("the earlier backup is whole", 0, ("backup", "verify", f"{PLACE}-full"))
     finally:
@@ -147,16 +147,16 @@ def damage():
     kbroker("backup", PLACE)
     big = sorted(path for path in objects() if os.path.getsize(path) > 7 * MIB)
     flip(big[1])
-    ends_with("verify names a damaged object", 1, ("backup", "verify", PLACE), f"{big[1]} is damaged", "offsets 16 to 31 of big")
-    ends_with("log dump names it", 1, ("log", "dump", PLACE, "--topic", "big"), f"{big[1]} is damaged")
-    ends_with("so does a restore", 1, ("restore", PLACE, "--prefix", "r."), f"{big[1]} is damaged", "--skip-damaged")
+    ends_with("verify names a damaged object", 1, ("backup", "verify", PLACE), f"{big[1]} is corrupt", "offsets 16 to 31 of big")
+    ends_with("log dump names it", 1, ("log", "dump", PLACE, "--topic", "big"), f"{big[1]} is corrupt")
+    ends_with("so does a restore", 1, ("restore", PLACE, "--prefix", "r."), f"{big[1]} is corrupt", "--skip-damaged")
     write(f"{DEV}/r.small/0", LINES, b"two\n")
     equal("which stops before it, and finishes the other topics", (extent(f"{DEV}/r.big/0"), len(contents(f"{DEV}/r.small/0"))),
           ((0, 16), 2))
     flip(big[1])
     os.unlink(big[2])
     ends_with("--skip-damaged goes past a missing one", 0, ("restore", PLACE, "--prefix", "r.", "--skip-damaged"),
-              "left out offsets 32 to 47", f"{big[2]} is missing", "with gaps")
+              "skipped offsets 32 to 47", f"{big[2]} is missing", "with gaps")
     equal("and the other records keep their offsets", [r[0] for r in contents(f"{DEV}/r.big/0")],
           [*range(32), *range(48, 2 * SIZE + 2)])
     remove("r.big")
@@ -245,10 +245,10 @@ def prune():
     flip(newest)
     ends_with("prune refuses if a manifest is damaged", 1, ("backup", "prune", PLACE, "--keep", "1"), newest, "nothing was removed")
     equal("and removes nothing", objects(), before)
-    ends_with("so does list", 1, ("backup", "list", PLACE), f"{newest}: it is damaged")
+    ends_with("so does list", 1, ("backup", "list", PLACE), f"{newest}: it is corrupt")
     flip(newest)
     flip(manifests()[-1])
-    ends_with("a restore does not fall back to an older backup in silence", 1, ("restore", PLACE, "cut", "--as", "x"), "is damaged")
+    ends_with("a restore does not fall back to an older backup in silence", 1, ("restore", PLACE, "cut", "--as", "x"), "is corrupt")
     number = os.path.basename(manifests()[-1]).split("-")[0]
     ends_with("prune removes a damaged backup that is named", 0, ("backup", "prune", PLACE, "--backup", number), "removed backup")
     ends_with("--keep-for needs a unit", 2, ("backup", "prune", PLACE, "--keep-for", "3600"), "needs a unit")

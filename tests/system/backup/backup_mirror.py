@@ -43,7 +43,7 @@ def main():
     fresh_broker()
     ends_with("--until warns, too", 0, ("restore", PLACE, "--until", then), f"topic orders {WARNING}")
     fresh_broker()
-    ends_with("under its own name it is a mirror again", 0, ("restore", PLACE), "is a mirror, as it was")
+    ends_with("under its own name it is a mirror again", 0, ("restore", PLACE), "is restored as a mirror")
     equal("without a limit", configs("orders"), ["-1", True])
     ends_with("which is promoted", 0, ("mirror", "promote", "orders"))
     equal("and then has the source's limit", configs("orders"), ["1000000", False])

@@ -131,7 +131,7 @@ def encrypted():
         path.write_bytes(damage(path.read_bytes()))
         ends_with(f"a restore passes an old manifest that {name}", 0,
                   ("restore", PLACE, "--prefix", "x", "-n", *key))
-        ends_with("a verify names it", 1, ("backup", "verify", PLACE, *key), f"{path} is damaged")
+        ends_with("a verify names it", 1, ("backup", "verify", PLACE, *key), f"{path} is corrupt")
         kbroker("backup", "prune", PLACE, "--backup", path.stem, *key)
     os.truncate(manifests()[-1], 0)
     ends_with("backups go on after an empty one", 0, ("backup", PLACE, *key), "does not rely")
@@ -176,7 +176,7 @@ def unmounted():
     note, = pathlib.Path(NOTES).iterdir()
     note.write_bytes(note.read_bytes().replace(b"86400000", b"96400000"))
     say(f"{note} is damaged" in attention(), "top shows a damaged note")
-    ends_with("the next backup replaces it", 0, timed, f"{note} is damaged")
+    ends_with("the next backup replaces it", 0, timed, f"{note} is corrupt")
     equal("and the place is watched again", len(as_json("top")["backups"]), 1)
 
 
@@ -193,7 +193,7 @@ def twins():
         shutil.move(NOTES, f"{COPIES}/{name}/notes")
     equal("two machines of one name keep their branches", branches(), [0, 2, 0, 2])
     equal("a prune keeps the newest of each", kept("--keep", "1"), [3, 4])
-    ends_with("a restore asks", 1, ("restore", PLACE, "--prefix", "x"), "copies that differ")
+    ends_with("a restore asks", 1, ("restore", PLACE, "--prefix", "x"), "diverged copies")
 
 
 def transaction():

@@ -141,7 +141,7 @@ def restore_all(wanted, configs, access):
     done = call("restore", PLACE, "--json")
     equal("the same command again has nothing to do", ({t["state"] for t in json.loads(done.stdout)["topics"]}, done.returncode),
           ({"present"}, 0))
-    say(done.stderr.count("warning") == 1 and "topic orders has grown beyond this backup" in done.stderr,
+    say(done.stderr.count("warning") == 1 and "topic orders has newer records than this backup" in done.stderr,
         "it warns of the topic that has grown, and not of what is equal", done.stderr)
 
 

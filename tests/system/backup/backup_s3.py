@@ -85,7 +85,7 @@ def story(proxy):
     proxy.fault = lambda method, path: (lambda body: body[:-1] + bytes([body[-1] ^ 1])) if path.endswith(name) else None
     ends("so is a damaged one", 1, ("backup", "verify", URL), name)
     proxy.fault = lambda method, path: error(403, "AccessDenied", "Object quota is reached") if method == "PUT" else None
-    ends("a prune explains a full bucket", 1, ("backup", "prune", URL), "no room even for the lock", "is full")
+    ends("a prune explains a full bucket", 1, ("backup", "prune", URL), "too full to write the prune", "is full")
     ends("a verify needs no lock there", 0, ("backup", "verify", URL))
     proxy.fault, proxy.more_headers = lambda *_: None, {"x-amz-version-id": "1"}
     ends("a prune explains a bucket that keeps versions", 0, ("backup", "prune", URL, "--backup", "2"), "frees no space")

@@ -21,7 +21,7 @@ def main(nodes):
     wait_for(lambda: first.alive() == {1, 2})
     first.run("topic", "create", "t", "--partitions", "1", "--replication-factor", "3")
     write(f"/dev/{first.name}/t/0", LINES, b"a\n")
-    ends_with("a backup fails if the daemon hangs", 1, (*there, "backup", PLACE), "out of touch")
+    ends_with("a backup fails if the daemon hangs", 1, (*there, "backup", PLACE), "lost contact")
 
     wait_for(lambda: "broker-set" not in third.run("request", "list"))
     with subprocess.Popen(("kbroker", *there, "backup", PLACE, "--quiet")) as process:
@@ -41,7 +41,7 @@ def main(nodes):
                                   stderr=subprocess.STDOUT, text=True) for command in commands]
     for command, process in zip(commands, processes):
         text = process.communicate()[0]
-        say(process.returncode == 1 and "out of touch" in text,
+        say(process.returncode == 1 and "lost contact" in text,
             f"{command[0]} fails without the daemon", text)
     third.start_daemon()
     shutil.rmtree(PLACE)

@@ -52,7 +52,7 @@ def until():
     equal("which are all there", values("old"), [b"a", b"b"])
     fresh_broker()
     whole = ("restore", PLACE, "--until", then)
-    text = ends_with("a whole restore names the topic whose last records no backup has", 1, whole, "topic deleted may have got")
+    text = ends_with("a whole restore names the topic whose last records no backup has", 1, whole, "topic deleted may have received")
     equal("and no other", text.count("lacks"), 1)
     equal("each topic is as it was then", [values(name) for name in ("emptied", "deleted", "busy", "young", "late", "keys")],
           [[b"a", b"b"], [b"a", b"b"], [b"a", b"b", b"c"], [b"a"], None, [b"a", b"b"]])
@@ -81,7 +81,7 @@ def broken_histories():
     kbroker("partition", "delete-records", "brief", "0", "--offset", "1")
     kbroker("backup", PLACE)
     ends_with("--until names a log that was replaced, and a new topic that has lost its records", 1,
-              ("restore", PLACE, "--prefix", "x.", "--until", then), "topic cut may have got", "first records of topic brief")
+              ("restore", PLACE, "--prefix", "x.", "--until", then), "topic cut may have received", "first records of topic brief")
     equal("and does not join two logs", values("x.cut"), [b"a", b"lost"])
 
 
@@ -193,11 +193,11 @@ def again():
     client.close()
     ends_with("an option that would have no effect is refused", 1, ("restore", PLACE, "t", "--config", "retention.ms=-1"), "has no effect")
     doomed = ("restore", PLACE, "old", "--config", "retention.ms=1h")
-    ends_with("so is a restore that retention would undo", 1, doomed, "retention would delete", "--let-expire")
+    ends_with("so is a restore that retention would undo", 1, doomed, "retention would immediately delete", "--let-expire")
     equal("before it begins", values("old"), None)
     call(*doomed, "--let-expire")
     wait_for(lambda: values("old") == [])
-    ends_with("and its repetition does not claim the records", 1, doomed, "has deleted 1 of the backup's 1 offsets")
+    ends_with("and its repetition does not claim the records", 1, doomed, "1 of the backup's 1 offsets have since been deleted")
 
 
 def choices():

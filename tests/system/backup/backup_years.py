@@ -126,7 +126,7 @@ def lists():
 
     flip(objects()[20])
     ends_with("a verify marks a damaged object", 1, ("backup", "verify", PLACE), "offsets 20 to 20 of long", "the next backup writes")
-    ends_with("the next backup writes it again", 0, ("backup", PLACE), f"{objects()[20]} is missing or damaged")
+    ends_with("the next backup writes it again", 0, ("backup", PLACE), f"{objects()[20]} is missing or corrupt")
     ends_with("which mends the earlier ones, too", 0, ("backup", "verify", PLACE))
     equal("and leaves no mark", glob.glob(f"{PLACE}/damaged/**/*.log", recursive=True), [])
 
@@ -205,7 +205,7 @@ def keys():
     ends_with("a manifest that is not encrypted is refused", 1, ("restore", PLACE, *key), "is not encrypted")
     os.unlink(forged)
     flip(objects()[0])
-    ends_with("so is a changed object", 1, ("backup", "verify", PLACE, *key), "somebody has changed it")
+    ends_with("so is a changed object", 1, ("backup", "verify", PLACE, *key), "or was modified")
     kbroker("backup", PLACE, *key)
     wanted = contents(f"{DEV}/hidden/0")
     fresh_broker()

@@ -35,7 +35,7 @@ def hold():
     equal("the next one releases those that it has", starts("held"), [2])
     place.reads("all are read", ["0", "1", "2"], "--format", "%o\n")
     ends_with("a second place cannot have the hold", 1, ("backup", f"{PLACE}/other", *both),
-              "another place")
+              "another destination")
     ends_with("a hold needs a history", 2, place.backup("--hold", "x"), "--keep-history")
     ends_with("a span needs a unit", 2, place.backup("--keep-history", "365"), "365d")
     say("far" not in notices(), "top is content", notices())
@@ -93,7 +93,7 @@ def damage():
     flip(place.files("records/*/*/*.list")[0])
     place.prune()
     place.reads("a damaged list loses nothing", whole)
-    ends_with("but is reported", 0, verify, "has lost a list")
+    ends_with("but is reported", 0, verify, "has lost an object list")
     for harm, count in ((flip, 1), (os.unlink, 1), (flip, 2)):
         for path in place.files("state/*")[-count:]:
             harm(path)

@@ -153,7 +153,7 @@ def emptied():
     kbroker("group", "delete", "__backup:e")
     ends_with("the advice begins a new history", 0, place.backup(*both))
     shutil.rmtree(place.path)
-    ends_with("a backup that begins one reports the loss too", 1, place.backup(*YEAR), "is gone")
+    ends_with("a backup that begins one reports the loss too", 1, place.backup(*YEAR), "earlier history is lost")
     shown("and does not hide it", place, "has lost", True)
     shutil.rmtree(place.path)
     place.save("--new-place")

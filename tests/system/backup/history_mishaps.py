@@ -46,7 +46,7 @@ def older_ledger(name, backup_first):
     if backup_first:
         place.save()
     ends_with(f"{name}: a prune notices an older ledger", 0, ("backup", "prune", place.path),
-              "did not name")
+              "did not list")
     place.save()
     place.prune()
     place.reads("and takes the newer records back", numbered(0, 14))

@@ -69,7 +69,7 @@ def gaps(name, *options):
     if options:
         place.reads("a history needs no manifest", numbered(0, 10), "--count", "10")
     else:
-        place.reads("a lost manifest hides no records", [], error="backup 1 is damaged")
+        place.reads("a lost manifest hides no records", [], error="backup 1 is corrupt")
 
 
 def overtaken():
@@ -146,12 +146,12 @@ def repeated_offsets():
     for place, start in ((early, 3), (late, 8)):
         add(place.name, numbered(6, 12))
         trim(place.name, start)
-    late.reads("two logs are not mixed", [], error="has replaced records")
+    late.reads("two logs are not mixed", [], error="were replaced")
     for place in places:
         place.save()
         trim(place.name, 10)
         place.prune()
-    late.reads("nor after a backup", [], error="has replaced records")
+    late.reads("nor after a backup", [], error="were replaced")
     early.reads("the history follows a log that has lost its end", numbered(0, 12))
     early.reads("and keeps that end", numbered(0, 6) + numbered(6, 10, "lost"), "--backup", "1")
 

@@ -30,7 +30,7 @@ while :; do echo x; done >/dev/kbroker/busy/0 &
 writer=$!
 comes_true 60 compgen -G "$T_DIR/busy-0/journal.*" || bail "no journal is created"
 for _ in {1..5}; do kbroker log check "$T_DIR"; kbroker log dump "$T_DIR"/journal.[01]; done >"$T_TMP/live" 2>&1
-check_equal "a journal that is being written is sound" "$(grep -E 'journal.* (damaged|missing)' "$T_TMP/live")" ""
+check_equal "a journal that is being written is sound" "$(grep -E 'journal.* (corrupt|missing)' "$T_TMP/live")" ""
 check "its entries are listed" grep -q "log busy-0" "$T_TMP/live"
 kill $writer
 wait $writer
@@ -47,7 +47,7 @@ rm "$T_DIR"/journal.[01]
 check_fails "a lost journal is an error" 'its journal in .* is missing' kbroker log check "$T_DIR"
 kbroker broker start --dir "$T_DIR"
 check_fails "also while the broker runs" 'its journal in .* is missing' kbroker log check "$log"
-check_fails "which stops the log" damaged kbroker consume t --from-beginning --exit
+check_fails "which stops the log" corrupt kbroker consume t --from-beginning --exit
 kbroker broker stop
 check_fails "the check advises a repair" 'kbroker repair --dir' kbroker log check "$T_DIR"
 check "which works" kbroker repair --dir "$T_DIR" --yes

@@ -123,7 +123,7 @@ def log_dump():
     equal("a signal ends the command", process.wait(60), 1)
     load("txns", lines({"payload": "last"}))
     path = topic("dumped")
-    says("a log's dump", load("dumped", kbroker("log", "dump", "--json", "-r", "--indexes", f"{DIR}/txns-0").encode()), 0, "left out 1 record")
+    says("a log's dump", load("dumped", kbroker("log", "dump", "--json", "-r", "--indexes", f"{DIR}/txns-0").encode()), 0, "skipped 1 record")
     equal("brings only committed records", values(path), [b"first", b"last"])
     says("one without records", load("dumped", kbroker("log", "dump", "--json", f"{DIR}/txns-0").encode()), 1, "--records")
 

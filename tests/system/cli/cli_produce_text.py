@@ -13,14 +13,14 @@ CLEAN = [(b"a", b"1"), (b"b", None)]
 BINARY = bytes(range(256)).replace(b"\n", b"")
 CASES = (
     ("clean lines", "-K ,", b"a,1\nb,\n", 0, CLEAN, []),
-    ("a mark and CR LF", "-K ,", SAVED, 0, CLEAN, ["left out", "--keep-bytes"]),
-    ("joined files, the last one empty", "-K ,", SAVED * 2 + MARK, 0, CLEAN * 2, ["left out"]),
+    ("a mark and CR LF", "-K ,", SAVED, 0, CLEAN, ["are removed", "--keep-bytes"]),
+    ("joined files, the last one empty", "-K ,", SAVED * 2 + MARK, 0, CLEAN * 2, ["are removed"]),
     ("a value that ends with CR", "-K ,", b"a,1\nb,2\r\n", 0, [(b"a", b"1"), (b"b", b"2\r")], []),
-    ("--quiet", "-q -K ,", SAVED, 0, CLEAN, ["left out"]),
+    ("--quiet", "-q -K ,", SAVED, 0, CLEAN, ["are removed"]),
     ("UTF-16", "-K ,", "a,1\r\n".encode("utf-16"), 1, [], ["UTF-16", "UTF-8", "--keep-bytes"]),
     ("CR alone", "-K ,", b"a,1\rb,", 0, [(b"a", b"1\rb,")], ["contains a CR"]),
     ("a delimiter", "-K , -D \\n", SAVED, 0, [(MARK + b"a", b"1\r"), (b"b", b"\r")],
-     ["another key", "not null"]),
+     ["different key", "not null"]),
     ("--keep-bytes", "-K , --keep-bytes", SAVED + MARK, 0,
      [(MARK + b"a", b"1\r"), (b"b", b"\r"), (None, MARK)], []),
     ("a binary key that looks like UTF-16", "-K , --keep-bytes", b"\xff\xfe," + BINARY + b"\n", 0,

@@ -50,7 +50,7 @@ def main(nodes):
            "--accept-loss", "t/0")
     shutil.rmtree(f"{node.dir}/__cluster_metadata-0")
     repair("an only replica needs the option", node, 1, "--accept-loss one/0")
-    repair("and is repaired with it", node, 1, "give up offsets 4 to 4", "--accept-loss", "one/0")
+    repair("and is repaired with it", node, 1, "abandon offsets 4 to 4", "--accept-loss", "one/0")
     node.start_broker()
     say("StandardAuthorizer" in node.run("broker", "describe", "--configs"), "its ACLs are on")
     node.run("broker", "alter", "--delete-config", "authorizer.class.name")

@@ -93,7 +93,7 @@ def checkpoints():
         kbroker("broker", "stop")
         shutil.copy(GOOD / starts.name, starts)
         said = attempt("log", "check", "--strict", DIR)
-        say("a start uses its copy" in said, "the check knows that, too", said)
+        say("the broker uses its copy" in said, "the check knows that, too", said)
     equal("they delete no record of the new one", count("t"), 2)
     with damage("log starts that an older version has written"):
         starts.write_text("0\n1\nt 0 2\n")

@@ -66,7 +66,7 @@ def main():
     before = warnings()
     damage(True)
     check = subprocess.run(("kbroker", "log", "check", f"{DIR}/t-0"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    say(not check.returncode and check.stdout.count("the next start rebuilds it") == len(HARMS),
+    say(not check.returncode and check.stdout.count("the broker rebuilds it at startup") == len(HARMS),
         "log check says that a start rebuilds them", check.stdout)
     start()
     equal("after a clean stop: no aborted record is read", shown(), committed)

@@ -113,8 +113,8 @@ def main():
     equal("the others have not", (lines_of(f"{DEV}/t/1"), lines_of(f"{DEV}/quiet/0")),
           (lines, b"rare\n"))
     equal("the journal stays", sorted(glob.glob(f"{DIR}/journal.*")), [f"{DIR}/journal.0", f"{DIR}/journal.1"])
-    expect("a consumer does not take it for whole", ("consume", "t", "--exit"), 1, "damaged")
-    expect("nor does a group", ("consume", "t", "--group", "g", "--exit"), 1, "damaged")
+    expect("a consumer does not take it for whole", ("consume", "t", "--exit"), 1, "corrupt")
+    expect("nor does a group", ("consume", "t", "--group", "g", "--exit"), 1, "corrupt")
     expect("nor does a backup", ("backup", place), 1, f"lacks t partition 0 from offset {end} on")
     kbroker("broker", "stop")
     kbroker("repair", "--dir", DIR, "--yes")
@@ -132,7 +132,7 @@ def main():
     for size in (os.path.getsize(f"{DIR}/t-1/{FIRST}") - 1, 100):
         os.truncate(f"{DIR}/t-1/{FIRST}", size)
         expect("a start warns of a damaged segment, too", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
-        expect("a backup of that log is partial", ("backup", place), 1, f"lacks t partition 1 from offset {end} on: its log has a damaged")
+        expect("a backup of that log is partial", ("backup", place), 1, f"lacks t partition 1 from offset {end} on: its log has a corrupt")
         kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", DIR)
     kbroker("topic", "delete", "t")

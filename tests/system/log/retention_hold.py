@@ -185,15 +185,15 @@ def restore(name):
     kbroker("backup", PLACE, "--topic", name)
     ends_with("a restore accepts old records that a hold keeps", 0, ("restore", PLACE, name, "--as", "copy"))
     equal("and the topic keeps them", settled("copy"), [0])
-    ends_with("without the hold it refuses them", 1, ("restore", PLACE, name, "--as", "bare", "--delete-config", GROUPS), "retention would delete")
+    ends_with("without the hold it refuses them", 1, ("restore", PLACE, name, "--as", "bare", "--delete-config", GROUPS), "retention would immediately delete")
     ends_with("and so it does if the hold has no time", 1,
-              ("restore", PLACE, name, "--as", "bare", *options(f"{MAX}=0")), "would delete")
+              ("restore", PLACE, name, "--as", "bare", *options(f"{MAX}=0")), "would immediately delete")
     shutil.rmtree(PLACE)
     alter(name, "retention.ms=-1")
     commit("late", name, 3)
     kbroker("backup", PLACE, "--topic", name)
     again = ("restore", PLACE, name, "--as", "bare", *options(*SHORT))
-    ends_with("or if its group has finished them", 1, again, "would delete")
+    ends_with("or if its group has finished them", 1, again, "would immediately delete")
     ends_with("unless the group's position is left out", 0, (*again, "--without", "offsets"))
     shutil.rmtree(PLACE)
 

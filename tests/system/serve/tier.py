@@ -65,7 +65,7 @@ def refusals():
     for words, status, pattern in (
             (("--remote-storage", ""), 2, "takes a directory"),
             (("--remote-storage", "gs://bucket"), 2, "takes a directory"),
-            (("--remote-storage", "missing/place"), 1, "mount or create the directory above"),
+            (("--remote-storage", "missing/place"), 1, "mount or create its parent directory"),
             (("--remote-storage", "/"), 1, "cannot write|its own files"),
             (("--remote-storage", "s3://bucket"), 1, "there is no access key"),
             (("--remote-storage", "p", "--key-file", "missing"), 1, "cannot read missing"),

@@ -94,7 +94,7 @@ def other_store():
     os.makedirs(OTHER)
     lose_broker(OTHER)
     ends_with("a broker with another store downloads the topic", 0, ("restore", PLACE, "tail"),
-              "another place")
+              "another location")
     alter("tail", "local.retention.ms=1")
     offloaded("tail", 250)
     equal("and moves it there", cat(device("tail")), lines(30, 250))
@@ -136,7 +136,7 @@ def replaced():
     offloaded("head", 220)
     lose_broker(PLACE)
     ends_with("a tier that does not continue the backup is not attached", 0,
-              ("restore", PLACE, "tail"), "other records")
+              ("restore", PLACE, "tail"), "records differ")
     equal("so the topic is as in the backup", cat(device("tail")), lines(30, 250))
 
 

@@ -22,7 +22,7 @@ from tier_lib import (LOCATION, Service, alter, device, fill, in_state, lines, o
                       offsets, store, tiered)
 from waits import comes_true, wait_for
 
-WAITING = "to see that no other copy"
+WAITING = "to verify that no other copy"
 # The watch and the janitor's grace end sooner than this.
 QUIET_SECONDS = 70
 

@@ -104,8 +104,8 @@ def both_kept(first, _):
     pathlib.Path(device(name, 1)).write_text("never uploaded\n")
     ends_with("the refusal names the records of each side, in all partitions", 1,
               ("tier", "own", "--yes"), f"store has offsets 100 to 149 of {name} partition 0",
-              f"log has its offsets 100 to 169 of {name} partition 0",
-              f"log has its offsets 0 to 0 of {name} partition 1", "ROLLBACKS")
+              f"log has offsets 100 to 169 of {name} partition 0",
+              f"log has offsets 0 to 0 of {name} partition 1", "ROLLBACKS")
     saved = {partition: kbroker("consume", name, "--partition", partition, "--offset", offset,
                                 "--exit", "--json")
              for partition, offset in (("0", "100"), ("1", "0"))}

@@ -99,7 +99,7 @@ def deleted(name, _):
     tiered(name)
     offload(name, 70)
     ends_with("a name with two tiers is ambiguous", 1, ("tier", "delete", name, "--yes"),
-              "give an id")
+              "specify an id")
     kbroker("topic", "undelete", name, "--as", "former")
     equal("a new topic and the old one of its name have their own records",
           (cat(device(name)), cat(device("former"))), (lines(0, 70), lines(0, 100)))

@@ -96,7 +96,7 @@ def damaged_logs(service):
               "--accept-loss middle/0", "not encrypted")
     said = kbroker(*REPAIR)
     say("middle-0: read the offsets below 210 from the remote storage" in said and
-        "middle-0: give up" not in said and "whole-0: give up offsets 300 to 329" in said,
+        "middle-0: abandon" not in said and "whole-0: abandon offsets 300 to 329" in said,
         "the plan gives up only what the store lacks", said)
     ends_with("nothing is left to repair", 0, REPAIR, "needs no repair")
     start()

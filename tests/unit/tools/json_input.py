@@ -67,10 +67,10 @@ for line, pattern in (
     (b'{"payload_base64": "YQ"}', "not base64"), (b'{"payload": "caf\xe9"}', "not UTF-8"), (b'{"payload": "", "ts": "1"}', "milliseconds"),
     (b'{"payload": "", "ts": 1700000000.5}', "milliseconds"),
     (b'{"payload": "", "ts": -2}', "milliseconds"), (b'{"payload": "", "partition": 2147483648}', "partition must"),
-    (b'{"payload": "", "headers": ["a"]}', "in turn"), (b'{"payload": "", "headers": [null, "a"]}', "in turn"),
+    (b'{"payload": "", "headers": ["a"]}', "alternating"), (b'{"payload": "", "headers": [null, "a"]}', "alternating"),
     (b'{"payload": "", "headers": ["a", "b"], "headers_in_base64": [2]}', "positions"), (b"]", "closes no array"),
     (b'{"payload": "' + b"a" * 5000, "too long"), (b"[" * 99, "nested too deeply"), (b'{"base_offset": 0}', "--records"),
-    (dump({"crc_ok": False}), "damaged"), (dump(end="bytes that are no batch"), "ends with bytes"),
+    (dump({"crc_ok": False}), "corrupt"), (dump(end="bytes that are no batch"), "ends with bytes"),
     (dump({"transactional": True}), "whether this batch was committed"),
 ):
     got = read(TEXT.encode() + line + b"\n" + TEXT.encode(), 7)

@@ -104,14 +104,14 @@ def command_line():
     equal("stays as it is", files(), before)
     flip(broker.file(3), SIZE + 70)
     before = files()
-    expect("a dry run", repair("--dry-run"), 0, "checksum.*keep 8 records.*give up offsets 4 to 4")
+    expect("a dry run", repair("--dry-run"), 0, "checksum.*keep 8 records.*abandon offsets 4 to 4")
     expect("as other commands spell it", kbroker("repair", "-n", TOP), 0, "nothing was changed")
     lost, = json.loads(repair("--dry-run", "--json")[1])["lost"]
     equal("as JSON", (lost["topic"], lost["first_offset"], lost["last_offset"]), ("t", 4, 4))
     expect("no terminal and no --yes", repair(), 1, "nothing was changed")
     expect("a wrong name", repair("--yes", "--accept-loss", "t/1"), 2, "TOPIC/PARTITION")
     expect("a full disk", repair("--yes", FREE_BYTES=1), 1, r"needs \S+ ?KiB of free space")
-    expect("another directory", kbroker("repair", "--dir", WORK), 1, "not the directory of a")
+    expect("another directory", kbroker("repair", "--dir", WORK), 1, "not a broker.s directory")
     with open(TOP / ".lock", "wb") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)
         expect("a running broker", repair("--yes"), 1, "in use.*broker stop")
@@ -176,12 +176,12 @@ def journal():
     case("an intact journal is replayed", "good", without(), 9, status=0)
     flip(crashed().top / "journal.0", 20)
     expect("a derived header, and a round of receipts", kbroker("log", "dump", TOP / "journal.0"),
-           0, r"header is damaged.*entries 0\n +receipt \w+\tlog t-0\towner \w+\tend 9\n$")
+           0, r"header is corrupt.*entries 0\n +receipt \w+\tlog t-0\towner \w+\tend 9\n$")
     case("that header costs nothing", "good", without(), 9, status=0)
     flip(crashed().top / "journal.0", 3 * BLOCK)
     before = files("journal.?")
     expect("a dump warns of a bad round", kbroker("log", "dump", TOP / "t-0"), 0, "may lack")
-    case("which costs only its own batch", "journal is damaged.*4 to 4 are lost", without(4), 9)
+    case("which costs only its own batch", "journal is corrupt.*4 to 4 are lost", without(4), 9)
     equal("that is set aside", offsets(*TOP.glob("t-0.deleted-*-stray")), [4])
     equal("and so is the journal", [*files("__repair-*/journal.?").values()], [*before.values()])
     case("an unreadable round", "2 to 2 are lost", without(2), 9,
@@ -318,7 +318,7 @@ def moved_directories():
     expect("a renamed log is not given up", repair("--yes"), 1, "t-0.bak has this log")
     (TOP / "t-0").symlink_to(TOP / "t-0.bak")
     expect("a link fails the check", kbroker("log", "check", TOP), 1, "symbolic link")
-    expect("and is left", repair("--yes"), 1, "in place of the link")
+    expect("and is left", repair("--yes"), 1, "replace the link")
     (TOP / "t-0").unlink()
     case("unless the loss is accepted", "is missing", [], 9, "--accept-loss", "t/0")
 
@@ -329,7 +329,7 @@ def metadata():
     lose_metadata()
     (TOP / ".users").write_text(f"1\ndecoy {'A' * 43}\n")
     expect("with the least rights", case("a lost metadata log", "is missing", without(), 9), 0,
-           "broker: set authorizer.*topic t: set the owner root and the mode 0600")
+           "broker: set authorizer.*topic t: set the owner to root and the mode to 0600")
     path = Broker(TOP, [data(0)], u=[[data(0)]]).file(topic=METADATA)
     flip(path, -4)
     done = case("a damaged record of a topic", "u-0: .* no topic", [0], 1)
@@ -361,7 +361,7 @@ def tiered_logs():
            "remote storage may have.*location is not set.*--accept-loss t/0")
     equal("and nothing changes", files(), before)
     expect("unless it is accepted", repair("--yes", "--accept-loss", "t/0"), 0,
-           "without reading the remote storage.*give up offsets 4 to 4")
+           "without reading the remote storage.*abandon offsets 4 to 4")
     equal("both starts stay", starts.read_bytes(), before[starts])
     shutil.rmtree(tiered().top / f"{METADATA}-0")
     expect("a topic whose configs are lost stays tiered", repair("--yes"), 0,
@@ -378,20 +378,20 @@ def small_files():
     path.write_text(path.read_text(), newline="\r\n")
     case("the right one from an editor", "additional characters", without(), 9)
     flip(plain().top / "recovery-point-offset-checkpoint", 31)
-    case("a wrong recovery point", "checkpoint: the file is damaged", without(), 9, status=0)
+    case("a wrong recovery point", "checkpoint: the file is corrupt", without(), 9, status=0)
     (plain().top / "log-start-offset-checkpoint").unlink()
     (TOP / "t-0/leader-epoch-checkpoint").write_text("0\n1\n0 2\n")
     case("lost log starts", "checkpoint: the file is missing", without(), 9, status=0)
     say("\nt 0 2\n" in (TOP / "log-start-offset-checkpoint").read_text(), "come from the epochs")
     for path in TOP.glob("*-checkpoint"):
         path.write_bytes(b"")
-    case("emptied checkpoints", "checkpoint: the file is damaged", without(), 9, status=0)
+    case("emptied checkpoints", "checkpoint: the file is corrupt", without(), 9, status=0)
     say("\nt 0 2\n" in (TOP / "log-start-offset-checkpoint").read_text(), "undelete nothing")
     (crashed().top / "meta.properties").unlink()
     case("a lost meta.properties", "meta.properties: the file is missing", without(), 9)
     (plain().top / "meta.properties").write_text(
         "version=1\n" + re.sub("=(.*)", r'="\1"', META), "utf-16", newline="\r\n")
-    case("one that an editor has saved", "the file is damaged", without(), 9)
+    case("one that an editor has saved", "the file is corrupt", without(), 9)
     equal("keeps its ids", (TOP / "meta.properties").read_text(), "version=1\n" + META)
     users = f"1\ndecoy {'A' * 43}\nSCRAM-SHA-256 4096 AAAA {'A' * 43} {'A' * 43} bob\n"
     for name, text in ("a damaged", users + "SCRAM-SHA-256 40"), ("an outdated", users):
@@ -414,7 +414,7 @@ def deleted_topics():
         max(log.glob("*.log")).unlink()
         case("its lost segment", "stray: offsets 6 to 8 are lost", without(), 9)
         flip(TOP / name, text.index("gid"))
-        case("its damaged file", "damaged, so u/0 can only be copied", without(), 9)
+        case("its damaged file", "corrupt, so u/0 can only be copied", without(), 9)
         equal("its other records stay", offsets(log), without(6, 7, 8))
 
 

@@ -21,8 +21,10 @@ static void warn_of_copy(const struct kb_archive *archive, const struct kb_losse
 		kb_manifest_free(&backup);
 	}
 	if (found)
-		kb_warn("backup %s may have the last copy of lost records; a prune can remove it",
-			archive->ids[i]);
+		kb_warn_hint("if you need the records, "
+			     "first run 'kbroker restore' with --backup and --as",
+			     "backup %s may have the last copy of lost records; "
+			     "a prune can remove it", archive->ids[i]);
 }
 
 static int acknowledge(const struct kb_archive *archive, const struct kb_ledger *ledger,
@@ -38,7 +40,7 @@ static int acknowledge(const struct kb_archive *archive, const struct kb_ledger 
 	if (gone)
 		kb_remark("the loss of the whole history is acknowledged");
 	else if (!ledger->span_ms)
-		return kb_fail(ENOENT, "name the place that was given to 'kbroker backup'",
+		return kb_fail(ENOENT, "specify the destination that was given to 'kbroker backup'",
 			       "%s keeps no history", ledger->place->location);
 	err = kb_losses_load(losses, ledger) ?: kb_losses_review(losses, KB_REVIEW_OPEN);
 	if (!err && !kb_losses_count(losses, KB_LOSS_OPEN))

@@ -6,9 +6,9 @@
 #include "backup/store/store.h"
 
 #define KB_OPTS_BROWSE \
-	{ "backup", 0, "ID", "of backups: print this one (default: the newest that has the topics)" }, \
-	{ "topic", 't', "PATTERN", "of a backup: print only these topics; repeatable" }, \
-	{ "partition", 'p', "N", "of a backup: print only this partition" }, \
+	{ "backup", 0, "ID", "print this backup (default: the newest that has the topics)" }, \
+	{ "topic", 't', "PATTERN", "print only these topics of a backup; repeatable" }, \
+	{ "partition", 'p', "N", "print only this partition of a backup" }, \
 	KB_OPTS_STORE
 
 /**

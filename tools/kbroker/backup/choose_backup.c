@@ -118,9 +118,11 @@ int kb_choose_backup(const struct kb_backups *backups, const struct kb_choice *c
 		if (fits(&list[i], choice) &&
 		    !kb_is_alternative(backups, choice, newest - list, i) &&
 		    (*newest->selection || strcmp(newest->origin, list[i].origin)))
-			return kb_fail(EINVAL, "choose one with --backup; 'kbroker backup list' shows them",
-				       "%s has backups of several brokers or choices of topics, such as %s and %s",
-				       archive->store->location, newest->id, list[i].id);
+			return kb_fail(EINVAL,
+				       "choose one with --backup; 'kbroker backup list' shows them",
+				       "%s has backups of several brokers or topic selections, "
+				       "such as %s and %s", archive->store->location, newest->id,
+				       list[i].id);
 		if (list[*index].id[0] && list[*index].started >= until &&
 		    (!list[i].id[0] || kb_is_alternative(backups, choice, newest - list, i)))
 			*index = i;

@@ -142,8 +142,9 @@ void kb_fresh_place_save(const struct kb_fresh_place *note)
 	json_object_set_new(content, "checksum", checksum_of(content));
 	err = write_place(dir, note->path, content);
 	if (err)
-		kb_warn("cannot write %s: %s; the age of the backups is not watched", note->path,
-			strerror(err));
+		kb_warn_hint("make its directory writable",
+			     "cannot write %s: %s; the age of the backups is not monitored",
+			     note->path, strerror(err));
 	json_decref(content);
 	free(dir);
 }
@@ -158,8 +159,9 @@ void kb_fresh_place_free(struct kb_fresh_place *note)
 
 static void warn_not_updated(const char *path, int err)
 {
-	kb_warn("cannot update %s: %s; 'kbroker top' may be wrong about the history", path,
-		strerror(err));
+	kb_warn_hint("run the command as root",
+		     "cannot update %s: %s; 'kbroker top' may be wrong about the history", path,
+		     strerror(err));
 }
 
 void kb_fresh_set_lossy(const char *place, bool lossy)
@@ -256,9 +258,13 @@ bool kb_fresh_warn_gone(const char *place)
 	bool gone = !access(path, F_OK);
 
 	if (gone && kb_fresh_has_history(place))
-		kb_warn("%s has lost an earlier history", place);
+		kb_warn_hint("to accept the loss, run 'kbroker backup acknowledge' on this machine",
+			     "%s has lost an earlier history", place);
 	else if (gone)
-		kb_warn("%s has lost its history; to begin a new one, back up with %s", place, how);
+		kb_warn_hint("alternatively, restore the destination; afterwards, "
+			     "run 'kbroker backup acknowledge'",
+			     "%s has lost its history; to begin a new one, back up with %s", place,
+			     how);
 	free(path);
 	free(how);
 	return gone;

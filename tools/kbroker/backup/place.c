@@ -44,7 +44,10 @@ void kb_place_watch(const char *place, int64_t limit_ms)
 	int err = kb_fresh_place_load(place, &note);
 
 	if (err == -EBADMSG)
-		kb_warn("%s is damaged, so a loss of earlier backups goes unnoticed", note.path);
+		kb_warn_hint("check the destination with 'kbroker backup list'; "
+			     "this command writes the file again",
+			     "%s is corrupt, so a loss of earlier backups cannot be detected",
+			     note.path);
 	if (err || (limit_ms && limit_ms != note.limit_ms)) {
 		note.limit_ms = limit_ms;
 		kb_fresh_place_save(&note);
@@ -63,14 +66,16 @@ static int check(struct kb_fresh_place *note, const struct kb_archive *archive)
 	bool is_new = kb_opt_has("new-place");
 
 	if (!is_new && !archive->count && note->mount && !is_mount_point(note->mount))
-		return kb_fail(ENOMEDIUM, "mount it, or add --new-place if it is gone for good",
+		return kb_fail(ENOMEDIUM, "mount it, or add --new-place if it is permanently lost",
 			       "%s has no backups, because its disk is not mounted on %s",
 			       archive->store->location, kb_disarm(note->mount));
 	if (!is_new && has_reached(archive, note->last))
 		return KB_OK;
 	if (!is_new)
-		kb_warn("%s has lost backup %s, or is another disk", archive->store->location,
-			kb_disarm(note->last));
+		kb_warn_hint("find out what removed the backup; if you have replaced the disk, "
+			     "add --new-place",
+			     "%s has lost backup %s, or is another disk", archive->store->location,
+			     kb_disarm(note->last));
 	note->lost_ms = is_new ? 0 : kb_now_ms();
 	note->good = false;
 	set_text(&note->last, NULL);

@@ -114,8 +114,8 @@ static int apply_rules(struct pruning *p)
 				       "%s has backups of several brokers or clusters, and no broker runs here",
 				       p->archive.store->location);
 		origin = local;
-		kb_remark("backups of other brokers or clusters stay: %zu; --origin prunes those",
-			  all - count_of(p, local));
+		kb_remark("backups of other brokers or clusters are kept: %zu; "
+			  "--origin prunes those", all - count_of(p, local));
 	}
 	kb_keep_apply(&p->keep, origin, kb_now_ms(), p->state.heads, p->archive.count);
 	free(local);

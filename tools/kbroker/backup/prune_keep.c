@@ -239,14 +239,14 @@ void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, 
 		if (later < count || (keep->branch && !same_branch(head, keep->branch)))
 			continue;
 		if (is_foreign(&j, head))
-			kb_remark("the backups of host %s stay; '--branch %lld' prunes them",
+			kb_remark("the backups of host %s are kept; '--branch %lld' prunes them",
 				  head->machine, (long long)head->number);
 		else
 			judge_series(&j, head);
 	}
 	if (j.spared)
-		kb_remark("older backups stay, since the clock may have jumped: %zu; %s", j.spared,
-			  "--keep prunes without the clock");
+		kb_remark("older backups are kept, since the clock may have jumped: %zu; %s",
+			  j.spared, "--keep does not depend on the clock");
 }
 
 /* ---- damaged backups ---- */

@@ -188,7 +188,7 @@ int kb_tier_run_read(const struct kb_run *run, struct kb_buffer *buffer)
 	int err = read_clipped(run, buffer, &clip);
 
 	if (!err && clip.len != run->bytes)
-		return kb_store_fail(-EBADMSG, "%s/%s has changed while it was read",
+		return kb_store_fail(-EBADMSG, "%s/%s changed while it was read",
 				     run->tier->folder->store->location, kb_tier_run_key(run, key));
 	return err;
 }

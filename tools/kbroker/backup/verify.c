@@ -124,7 +124,7 @@ static int check(struct verifying *v, const struct object *object, const char *k
 	if (object->opened)
 		return 0;
 	if (stored && stored->mark == DAMAGED)
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged", store->location, key);
+		return kb_store_fail(-EBADMSG, "%s/%s is corrupt", store->location, key);
 	if (!object->run.level && stored && stored->bytes == object->run.bytes &&
 	    (stored->mark == WHOLE || (v->quick && !stored->archived)))
 		return 0;
@@ -229,12 +229,12 @@ static void print_verdict(const struct verifying *v, const char *id, bool readab
 		printf("backup %s: its manifest cannot be read\n", id);
 	} else if (v->faults) {
 		printf("backup %s: %s objects: %zu of %zu\n", id,
-		       v->archived ? "unreadable" : "missing or damaged", (size_t)v->faults,
+		       v->archived ? "unreadable" : "missing or corrupt", (size_t)v->faults,
 		       v->objects);
 	} else if (!kb.quiet) {
 		printf("backup %s: %s, %zu object%s\n", id, v->share ? "the share is whole" :
-		       kb_manifest_is_partial(&v->manifest) ? "partial but undamaged" : "whole", v->objects,
-		       v->objects == 1 ? "" : "s");
+		       kb_manifest_is_partial(&v->manifest) ? "partial but intact" : "whole",
+		       v->objects, v->objects == 1 ? "" : "s");
 	}
 }
 
@@ -265,11 +265,12 @@ static int check_backups(struct verifying *v, size_t first, size_t end)
 	}
 	if (ret == KB_OK && faulty)
 		return kb_fail(EBADMSG, v->tier_faulty ?
-			       "put the tier's objects back from a copy of the place" :
+			       "restore the tier's objects from a copy of the destination" :
 			       v->damaged.count && v->damaged.count < KB_DAMAGE_MAX ?
-			       "the next backup writes the records again, as far as the broker has them" :
+			       "the next backup writes the records again, "
+			       "if the broker still has them" :
 			       "'kbroker backup --full' makes one that does not rely on them",
-			       "backups that are not whole: %zu of %zu", faulty, end - first);
+			       "backups that failed verification: %zu of %zu", faulty, end - first);
 	return ret;
 }
 
@@ -280,7 +281,7 @@ static int verify(struct verifying *v)
 	int err;
 
 	if (!v->archive.count && !id && kb_store_has_history(v->archive.store)) {
-		kb_remark("the place has no backup, only a history");
+		kb_remark("the destination has no backup, only a history");
 		return check_backups(v, 0, 0);
 	}
 	if (!v->archive.count)

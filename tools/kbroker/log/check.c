@@ -93,9 +93,9 @@ struct check {
 	struct kb_batch_walk walk;
 };
 
-#define TXN_INDEX_REPAIR "after 'kbroker repair' the next start rebuilds it"
-#define TXN_INDEX_REBUILT "; the next start rebuilds it"
-#define TRUNCATED "; the next start ends the log here"
+#define TXN_INDEX_REPAIR "after 'kbroker repair', the broker rebuilds it at startup"
+#define TXN_INDEX_REBUILT "; the broker rebuilds it at startup"
+#define TRUNCATED "; the broker truncates the log here at startup"
 #define OFFSETS "offsets %" PRId64 " to %" PRId64
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
@@ -309,7 +309,7 @@ static char *read_index(struct check *c, const char *path, size_t width, bool re
 
 	if (!buf) {
 		problem(c, errno != ENOENT, path, -1, "%s%s", strerror(errno),
-			errno == ENOENT ? "; the broker rebuilds it at its next start" : "");
+			errno == ENOENT ? "; the broker rebuilds it at startup" : "");
 		return NULL;
 	}
 	if (*len % width)
@@ -509,7 +509,7 @@ static void check_snapshot(struct check *c, int64_t offset, bool newest)
 {
 	char *path = kb_logdir_file(c->dir, offset, ".snapshot"), *buf;
 	bool needed = newest && !is_recovered(c, offset);
-	const char *note = needed ? "" : newest ? " (the next start does without it)" :
+	const char *note = needed ? "" : newest ? " (the broker starts without it)" :
 			   " (the broker starts from a newer snapshot)";
 	size_t len;
 	int64_t count;
@@ -631,7 +631,7 @@ static void check_metadata(struct check *c)
 			problem(c, true, path, -1, "the file differs from its topic's topic_id");
 		else if (!has_right_form(c->result->scan.log, buf))
 			problem(c, true, path, -1,
-				"the file has additional characters, as from an editor");
+				"the file has additional characters, perhaps from an editor");
 	}
 	free(buf);
 	free(path);
@@ -670,8 +670,9 @@ static size_t report_flaw(struct check *c, size_t at)
 		       flaws[at + 1].first == flaws[at].end)
 			at++;
 		problem(c, true, c->dir->path, -1,
-			OFFSETS " are only in the journal, and a start does not restore them",
-			flaw->first, flaws[at].end - 1);
+			OFFSETS " are only in the journal, "
+			"and the broker does not restore them at startup", flaw->first,
+			flaws[at].end - 1);
 	} else if (flaw->kind == KB_FLAW_LOST && flaw->end > c->log_start) {
 		problem(c, !flaw->unsynced, c->dir->path, -1, OFFSETS " are %s",
 			MAX(flaw->first, c->log_start), flaw->end - 1,
@@ -707,13 +708,14 @@ static void report_scan(struct check *c)
 	}
 	if (markers->count && markers->journal->reader.damaged && kb_scan_has_loss(scan))
 		problem(c, false, c->dir->path, -1,
-			"the journal is damaged; the segments are checked as a replay leaves them");
+			"the journal is corrupt; "
+			"the segments are checked as they would be after a replay");
 	for (i = 0; i < scan->count; i++)
 		i = report_flaw(c, i);
 	if (scan->open_end)
 		problem(c, true, markers->unrestored ?: c->dir->path, -1,
 			"the log may lack acknowledged records from offset %" PRId64 " on: %s",
-			scan->next, markers->problem ?: "no file says where it ended");
+			scan->next, markers->problem ?: "no file records its end offset");
 	if (doubtful->count)
 		problem(c, false, c->dir->path, -1,
 			"%zu batches from offset %" PRId64 " on can only be set aside: %s",

@@ -87,7 +87,7 @@ static void advise(const struct kb_brokerdir *inv)
 	if (kb.json || !kb_is_broker_dir(inv->top))
 		return;
 	printf("%sStop the broker, and run 'kbroker repair --dir %s'. It asks before it acts.\n",
-	       inv->member ? "A cluster copies damaged logs from other replicas. If it cannot:\n" :
+	       inv->member ? "A cluster copies corrupt logs from other replicas. If it cannot:\n" :
 			     "", inv->top);
 }
 

@@ -35,8 +35,9 @@ struct stream {
 
 static int damage(const struct stream *st, const char *what)
 {
-	return kb_fail(EBADMSG, "run 'kbroker log check' for details", "%s is damaged at position %lld: %s",
-		       st->seg.path, (long long)st->seg.pos, what);
+	return kb_fail(EBADMSG, "run 'kbroker log check' for details",
+		       "%s is corrupt at position %lld: %s", st->seg.path, (long long)st->seg.pos,
+		       what);
 }
 
 /* the next batch of any segment; 1, 0 at the end, -1 after an error (reported) */

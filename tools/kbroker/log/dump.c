@@ -231,7 +231,9 @@ static void record_line(const struct kb_rec *rec)
 /* The output of --format has no room for remarks. */
 static void warn_damage(const struct kb_seg *seg, const char *what)
 {
-	kb_warn("%s has %s at position %lld: records may be wrong or missing", seg->path, what, (long long)seg->pos);
+	kb_warn_hint("run 'kbroker log check', or use another replica",
+		     "%s has %s at position %lld: records may be wrong or missing", seg->path, what,
+		     (long long)seg->pos);
 }
 
 /* Are the records of the current batch printed? --format exports them, so it has those that were committed. */
@@ -331,7 +333,8 @@ static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, i
 		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg->pos,
 		       kb_seg_end_text(seg->end), (long long)(seg->size - seg->pos));
 	} else if (!ret && (seg->end == KB_SEG_CUT || seg->end == KB_SEG_BAD)) {
-		warn_damage(seg, seg->end == KB_SEG_CUT ? "an incomplete batch" : "bytes that are no batch");
+		warn_damage(seg, seg->end == KB_SEG_CUT ? "an incomplete batch" :
+			    "a malformed batch");
 	}
 	if (ret < 0)
 		ret = kb_fail(seg->error, NULL, "cannot read %s: %s", path, strerror(seg->error));
@@ -686,7 +689,8 @@ static int dump_file(struct dump *d, const char *path)
 	    !strcmp(name, "meta.properties"))
 		return dump_text(d, path, "lines", true);
 	return kb_fail(EINVAL,
-		       "give a partition directory, one of its files, journal.0, journal.1, a checkpoint file or meta.properties",
+		       "specify a partition directory, one of its files, journal.0, journal.1, "
+		       "a checkpoint file or meta.properties",
 		       "%s is not a file of a log", path);
 }
 
@@ -760,8 +764,11 @@ int kb_log_dump(int argc, char **argv)
 		kb_json_finish(&d.js);
 	}
 	if (d.committed.open && !kb.json)
-		kb_warn("left out %llu record%s of transactions that have not ended in the log; --uncommitted prints them",
-			(unsigned long long)d.committed.open, d.committed.open == 1 ? "" : "s");
+		kb_warn_hint("they may have been committed later, "
+			     "so use the partition's longest replica",
+			     "skipped %llu record%s of transactions that have not ended in the "
+			     "log; --uncommitted prints them", (unsigned long long)d.committed.open,
+			     d.committed.open == 1 ? "" : "s");
 	kb_committed_release(&d.committed);
 	free(d.walk.headers);
 	kb_format_free(d.format);

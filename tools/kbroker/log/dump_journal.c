@@ -174,7 +174,7 @@ static void print_header(const struct listing *l, const char *path)
 		kb_section("%s  lap %" PRIu64 " of journal %s, blocks of %" PRIu32 " bytes", path,
 			   (uint64_t)header->lap, id, header->block);
 		if (derived)
-			puts("  the header is damaged, but follows from that of the other file");
+			puts("  the header is corrupt, but can be derived from the other file's");
 	} else if (!kb.json) {
 		kb_section("%s  no valid header", path);
 	}
@@ -200,9 +200,11 @@ static void print_lap(const struct listing *l, const char *path)
 		kb_json_known(l->js, "damage_position", hole ? (int64_t)hole : -1);
 		kb_json_known(l->js, "torn_position", torn ? (int64_t)torn : -1);
 	} else if (hole) {
-		printf("  the journal is damaged: no valid round is at position %" PRIu32 "\n", hole);
+		printf("  the journal is corrupt: no valid round is at position %" PRIu32 "\n",
+		       hole);
 	} else if (reader->damaged && reader->header[l->file].id) {
-		printf("  the journal is damaged: its other file is missing, damaged or of another time\n");
+		printf("  the journal is corrupt: its other file is missing, "
+		       "corrupt or from a different time\n");
 	}
 }
 

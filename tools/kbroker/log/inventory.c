@@ -36,8 +36,8 @@ static kb_printf(4, 5) void problem(struct kb_brokerdir *inv, bool error, const 
 
 static const char *state_of(int err)
 {
-	return err == ENOENT ? "is missing" : err == EBADMSG ? "is damaged" :
-	       err == ESTALE ? "is damaged or outdated" : "cannot be read";
+	return err == ENOENT ? "is missing" : err == EBADMSG ? "is corrupt" :
+	       err == ESTALE ? "is corrupt or outdated" : "cannot be read";
 }
 
 bool kb_is_broker_dir(const char *path)
@@ -65,11 +65,12 @@ static void read_files(struct kb_brokerdir *inv)
 		kb_offset_table_read(inv->path, i, &inv->tables[i]);
 		if (kb_brokerdir_distrusts(inv, i))
 			problem(inv, false, kb_checkpoint_files[i],
-				"the file %s; a start takes its offsets from the logs",
+				"the file %s; at startup, "
+				"the broker takes its offsets from the logs",
 				state_of(inv->tables[i].error));
 		else if (inv->tables[i].replaces)
 			problem(inv, false, kb_checkpoint_files[i],
-				"the file %s; a start uses its copy",
+				"the file %s; at startup, the broker uses its copy",
 				state_of(inv->tables[i].replaces));
 	}
 	inv->own = !kb_file_exists(inv->path, KB_METADATA_LOG "/quorum-state") &&

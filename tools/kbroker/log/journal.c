@@ -326,7 +326,8 @@ char *kb_journal_problem(const struct kb_journal *journal, uint64_t token)
 		return NULL;
 	if (journal->error)
 		return kb_asprintf("its journal in %s cannot be read (%s)", journal->dir, strerror(journal->error));
-	return kb_asprintf("its journal in %s is %s", journal->dir, files && !other ? "damaged" : "missing");
+	return kb_asprintf("its journal in %s is %s", journal->dir, files && !other ? "corrupt" :
+			   "missing");
 }
 
 size_t kb_journal_find(const struct kb_journal *journal, uint64_t token, int64_t base)

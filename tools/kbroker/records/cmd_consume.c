@@ -135,7 +135,7 @@ static const struct kb_opt consume_opts[] = {
 	{ "key-separator", 'K', "TEXT", "print the key and this text before each value" },
 	{ "delimiter", 'D', "TEXT", "print this text after each value (default: \\n)" },
 	{ "null", 'Z', NULL, "print NULL for null keys and values" },
-	{ "unbuffered", 'u', NULL, "write each record to the output at once" },
+	{ "unbuffered", 'u', NULL, "write each record to the output immediately" },
 	KB_OPTS_PAST,
 	{ 0 }
 };
@@ -251,7 +251,8 @@ static int seek_source(struct consume *c, struct source *src)
 	int err = c->only_latest ? kb_latest_catch_up(&c->dev, src->partition) : 0;
 
 	if (err && !is_away(c, src))
-		return kb_fail_errno(-err, "cannot tell the latest values of partition %s/%" PRId32,
+		return kb_fail_errno(-err,
+				     "cannot determine the latest values of partition %s/%" PRId32,
 				     c->dev.topic, src->partition);
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
 		return errno == EIO ? leave_out(c, src) : seek_failed(c, src, errno);
@@ -358,11 +359,13 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 	}
 	c->lost++;
 	if (reached >= src->next) {
-		kb_warn("partition %" PRId32 ": retention removed records from offset %" PRId64
-			" on before they were read", src->partition, src->next);
+		kb_warn_hint("increase retention.ms or retention.bytes, or read faster",
+			     "partition %" PRId32 ": retention removed records from "
+			     "offset %" PRId64 " on before they were read", src->partition,
+			     src->next);
 	} else {
-		kb_warn("partition %" PRId32 " has lost its end, or was replaced or compacted; "
-			"going back to offset %" PRId64, src->partition, reached);
+		kb_warn("partition %" PRId32 " was truncated, replaced or compacted; "
+			"reading again from offset %" PRId64, src->partition, reached);
 		/* A mark that cannot be renewed costs repeated records, but loses none. */
 		if (c->link.waits)
 			kbl_resume_mark(src->fd, reached, &src->mark);
@@ -493,7 +496,7 @@ static int damaged(const struct consume *c, const struct source *src, const char
 {
 	return kb_fail(EBADMSG,
 		       "run 'kbroker log check' on the partition's directory, or 'kbroker tier verify'",
-		       "partition %" PRId32 " of topic %s is damaged at offset %" PRId64 ": %s",
+		       "partition %" PRId32 " of topic %s is corrupt at offset %" PRId64 ": %s",
 		       src->partition, c->dev.topic, src->next, what);
 }
 
@@ -858,11 +861,12 @@ static int print_latest(struct consume *c)
 {
 	if (c->lost)
 		return kb_fail(ENODATA, "run the command again",
-			       "cannot tell the latest values of topic %s: retention removed unread records",
-			       c->dev.topic);
+			       "cannot determine the latest values of topic %s: "
+			       "retention removed unread records", c->dev.topic);
 	if (c->open && c->printer.left > 0)
 		return kb_fail(kb_interrupted() ? EINTR : ETIMEDOUT, NULL,
-			       "cannot tell the latest values of topic %s: stopped before its end", c->dev.topic);
+			       "cannot determine the latest values of topic %s: "
+			       "stopped before its end", c->dev.topic);
 	kb_latest_print(&c->latest, c->dev.topic, &c->printer);
 	return KB_OK;
 }

@@ -246,10 +246,11 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 		return "the disk failed, or the partition has stopped; the kernel log says which";
 	case ENODEV:
 		if (kb_interrupted() && kb_opt_has("wait"))
-			return "a signal has ended the wait for the broker";
+			return "a signal interrupted the wait for the broker";
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
-		return "the transaction was open for too long (see --timeout), or an administrator or a stop ended it";
+		return "the transaction was open for too long (see --timeout), "
+		       "or an administrator or a broker shutdown ended it";
 	case ENOLINK:
 		*config = "min.insync.replicas";
 		return "fewer replicas are in sync than the topic requires";
@@ -257,7 +258,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 		*config = "delivery.timeout.ms";
 		return "the in-sync replicas did not acknowledge them in time, but may still do so";
 	case EROFS:
-		return "the topic is a mirror, which only takes the records of its source";
+		return "the topic is a mirror, which accepts records only from its source";
 	case ENOKEY:
 		return "the topic is compacted, so each record needs a key (see --key and --key-separator)";
 	case EMSGSIZE:
@@ -268,7 +269,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 		return "the topic does not accept such records";
 	case ETIME:
 		if (!p->json && p->message.timestamp == KBROKER_TIME_NOW)
-			return "the broker's clock differs too much from when they were read";
+			return "their timestamps differ too much from the broker's clock";
 		if (is_too_old(p)) {
 			*config = "message.timestamp.before.max.ms";
 			return "their timestamp is older than the topic allows";
@@ -331,11 +332,12 @@ static int report_failed(const struct produce *p, const char *done)
 	if (p->aborted)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
-		ret = kb_fail(p->error, hint, "%s in topic %s, from record %" PRIu64
-			      " on, the first in partition %d%s: %s%s; %" PRIu64
-			      " earlier records%s were %s; any input after record %" PRIu64 " was left out",
-			      fate, p->dev.topic, earlier + 1, p->error_partition, line, why, limit,
-			      earlier, later, done, p->accepted);
+		ret = kb_fail(p->error, hint,
+			      "%s in topic %s, from record %" PRIu64 " on, the first in partition "
+			      "%d%s: %s%s; %" PRIu64 " earlier records%s were %s; "
+			      "any input after record %" PRIu64 " was skipped", fate, p->dev.topic,
+			      earlier + 1, p->error_partition, line, why, limit, earlier, later,
+			      done, p->accepted);
 	free(fate);
 	free(limit);
 	free(value);

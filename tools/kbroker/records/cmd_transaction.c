@@ -108,7 +108,7 @@ static const char *hint_of(int err)
 {
 	if (err == -ENOENT || err == -EINVAL)
 		return "'kbroker transaction list' lists those that this broker coordinates";
-	return err == -EREMOTE ? "run this command there" : NULL;
+	return err == -EREMOTE ? "run this command on that broker" : NULL;
 }
 
 /* a request about the transactional id @id */

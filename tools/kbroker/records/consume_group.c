@@ -218,11 +218,15 @@ static enum step read_failed(struct group_consume *g, int err)
 		kb_topic_ended(&g->dev);
 		return STEP_FAILED;
 	case EPIPE:
-		kb_warn("topic %s: retention removed records before they were read", g->dev.topic);
+		kb_warn_hint("increase retention.ms or retention.bytes, "
+			     "or add members to the group",
+			     "topic %s: retention removed records before they were read",
+			     g->dev.topic);
 		return STEP_RECORD;
 	case EBADMSG:
 		kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
-			"topic %s is damaged, and the broker cannot read past the damage", g->dev.topic);
+			"topic %s is corrupt, and the broker cannot read past the corruption",
+			g->dev.topic);
 		return STEP_FAILED;
 	default:
 		kb_fail_errno(err, "cannot read topic %s", g->dev.topic);

@@ -60,10 +60,13 @@ void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, c
 int kb_held_warn(const struct kb_held *held, const char *topic)
 {
 	if (held->records)
-		kb_warn("topic %s: open transactions held back %lld record%s; see 'kbroker partition describe %s %d'",
-			topic, (long long)held->records, held->records == 1 ? "" : "s", topic, held->partition);
+		kb_warn_hint("repeat the command when the transactions have ended",
+			     "topic %s: open transactions held back %lld record%s; "
+			     "see 'kbroker partition describe %s %d'", topic,
+			     (long long)held->records, held->records == 1 ? "" : "s", topic,
+			     held->partition);
 	if (!held->damaged)
 		return KB_OK;
 	return kb_fail(EBADMSG, "'kbroker partition list' shows where; see kbroker-repair(8)",
-		       "topic %s is damaged, and may lack its last records", topic);
+		       "topic %s is corrupt, and may lack its last records", topic);
 }

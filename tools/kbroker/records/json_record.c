@@ -131,7 +131,9 @@ static bool take_bytes(struct object *o, const char *name, const json_t *value, 
 	if (!value || json_is_null(value))
 		return true;
 	if (!json_is_string(value))
-		return wrong(o->reader, "%s must be a string or null; jq's tojson makes a string of other JSON", name);
+		return wrong(o->reader,
+			     "%s must be a string or null; "
+			     "jq's tojson converts other JSON to a string", name);
 	return take_text(o, name, json_string_value(value), json_string_length(value), base64, result);
 }
 
@@ -197,7 +199,8 @@ static bool take_header_array(struct object *o, const json_t *array, const json_
 		next += base64;
 		if (!(i % 2) && (!json_is_string(value) || i + 1 == json_array_size(array)))
 			return wrong(o->reader,
-				     "headers must have names and values in turn, like [\"a\", \"1\", \"b\", null]");
+				     "headers must have alternating names and values, "
+				     "like [\"a\", \"1\", \"b\", null]");
 		if (!take_bytes(o, "a header", value, base64, &parts[i]))
 			return false;
 	}
@@ -222,7 +225,7 @@ static bool take_headers(struct object *o, struct kb_rec *rec, struct kb_bytes *
 		return take_header_array(o, headers, positions, *parts);
 	if (json_is_object(headers) && !positions)
 		return take_header_object(o, headers, *parts);
-	return wrong(o->reader, "headers must be an array of names and values in turn");
+	return wrong(o->reader, "headers must be an array of alternating names and values");
 }
 
 /* A misspelt member would lose its part of the record in silence. */
@@ -239,8 +242,9 @@ static bool check_members(struct object *o)
 			;
 		if (i == ARRAY_SIZE(members))
 			return wrong(o->reader,
-				     "a record has no \"%.60s\", but payload, key, headers, ts and partition; without --input json each line becomes a value",
-				     name);
+				     "a record cannot have \"%.60s\", only members such as "
+				     "payload, key, headers, ts and partition; "
+				     "without --input json each line becomes a value", name);
 	}
 	/* Only kcat names the broker. Other such text was saved in a code page. */
 	if (o->masked && !json_object_get(o->json, "broker"))
@@ -262,7 +266,7 @@ static bool take_record(struct object *o, const char *text, size_t len)
 	r->used = 0;
 	good = check_members(o) && take_part(o, members, 2, &rec.key, &found) &&
 	       take_part(o, members + 2, 4, &rec.value, &found) &&
-	       (found || wrong(r, "the record has no payload; that of a tombstone is null")) &&
+	       (found || wrong(r, "the record has no payload; use null for a tombstone")) &&
 	       take_number(o, "ts", INT64_MAX, "a whole number of milliseconds since 1970", &rec.timestamp) &&
 	       take_number(o, "partition", INT32_MAX, "a whole number from 0", &partition) &&
 	       take_headers(o, &rec, &parts);
@@ -281,9 +285,13 @@ static bool take_container(struct object *o)
 	struct kb_json_reader *r = o->reader;
 
 	if (end && strcmp(end, "complete") && strncmp(end, "zero bytes", strlen("zero bytes")))
-		return wrong(r, "the dump says that a segment ends with %.60s; 'kbroker log check' says more", end);
+		return wrong(r,
+			     "the dump shows that a segment ends with %.60s; "
+			     "run 'kbroker log check' for details", end);
 	if (json_is_false(json_object_get(o->json, "crc_ok")) || json_object_get(o->json, "records_error"))
-		return wrong(r, "the dump says that the log is damaged here; 'kbroker log check' says more");
+		return wrong(r,
+			     "the dump shows that the log is corrupt here; "
+			     "run 'kbroker log check' for details");
 	r->batch = KB_BATCH_DATA;
 	if (json_is_true(json_object_get(o->json, "control")))
 		r->batch = KB_BATCH_MARKER;
@@ -291,7 +299,8 @@ static bool take_container(struct object *o)
 		r->batch = KB_BATCH_UNCOMMITTED;
 	else if (!committed && json_is_true(json_object_get(o->json, "transactional")))
 		return wrong(r,
-			     "the dump does not say whether this batch was committed; dump the log with this version");
+			     "the dump does not show whether this batch was committed; "
+			     "dump the log with this version");
 	return true;
 }
 

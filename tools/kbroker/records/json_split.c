@@ -87,7 +87,9 @@ static void between_objects(struct kb_split *s, char c)
 	else if (!c)
 		wrong(s, "the input has a zero byte; save it as UTF-8");
 	else
-		wrong(s, "a record is a JSON object like {\"key\": \"a\", \"payload\": \"b\"}, and this is none");
+		wrong(s,
+		      "a record is a JSON object like {\"key\": \"a\", \"payload\": \"b\"}, "
+		      "but this is not an object");
 }
 
 static bool names_container(const struct kb_split *s)
@@ -235,7 +237,8 @@ bool kb_split_end(struct kb_split *s)
 		wrong(s, "the input ends within the object that begins here");
 	} else if (s->nesting || (s->detected && s->held_len)) {
 		s->line = s->lines + 1;
-		wrong(s, s->nesting ? "the input ends before its array is closed" : "UTF-16 is cut short");
+		wrong(s, s->nesting ? "the input ends before its array is closed" :
+		      "the UTF-16 input is truncated");
 	}
 	return !s->stopped;
 }

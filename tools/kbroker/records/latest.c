@@ -178,10 +178,14 @@ void kb_latest_print(const struct kb_latest *latest, const char *topic, struct k
 	finish_key(&walk);
 	fflush(stdout);
 	if (latest->keyless)
-		kb_warn("topic %s: --latest left out records without a key (%" PRIu64 ")", topic, latest->keyless);
+		kb_warn_hint("use --exit instead of --latest to read them",
+			     "topic %s: --latest skipped records without a key (%" PRIu64 ")",
+			     topic, latest->keyless);
 	if (walk.shared_keys)
-		kb_warn("topic %s: timestamps chose the latest value of keys that are in several partitions (%" PRIu64
-			")", topic, walk.shared_keys);
+		kb_warn_hint("the order may be wrong; "
+			     "'--exit --key KEY --json' prints all records of a key",
+			     "topic %s: the latest value was chosen by timestamp for keys that are "
+			     "in several partitions (%" PRIu64 ")", topic, walk.shared_keys);
 }
 
 /* Whether a ".now" node has more records than this broker can give it yet */

@@ -51,8 +51,8 @@ static int32_t fit_partition(struct produce *p, int32_t partition)
 {
 	if ((uint32_t)partition >= p->info.partitions && !p->wrapped) {
 		p->wrapped = true;
-		kb_warn("topic %s has no partition %" PRId32 ": its records go to partition %" PRIu32
-			", and so on; --partitioner murmur2 places records by their keys",
+		kb_warn("topic %s has no partition %" PRId32 ": its records go to partition "
+			"%" PRIu32 ", and so on; --partitioner murmur2 chooses partitions by key",
 			p->dev.topic, partition, (uint32_t)partition % p->info.partitions);
 	}
 	return (int32_t)((uint32_t)partition % p->info.partitions);
@@ -137,8 +137,8 @@ int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progr
 	if (err)
 		s.status = kb_fail(err, NULL, "cannot read %s: %s", name, strerror(err));
 	if (s.reader.left_out)
-		kb_remark("left out %" PRIu64 " records of %s whose transactions were not committed", s.reader.left_out,
-			  name);
+		kb_remark("skipped %" PRIu64 " records of %s whose transactions were not committed",
+			  s.reader.left_out, name);
 	kb_split_release(&s.reader.split);
 	free(s.headers);
 	free(s.where);

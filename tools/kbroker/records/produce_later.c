@@ -64,7 +64,9 @@ static int read_at(const char *text, int64_t now, int64_t *due)
 	if (when.doubtful || (when.ms < DUE_MIN && !text[strspn(text, "0123456789")]))
 		return kb_usage("--at: %s is too small for ms since 1970; write a time like 09:00 or 2027-01-31", text);
 	if (when.ms <= now - LATE_MS)
-		kb_warn("--at: %s has passed, so queues deliver the records at once", kb_human_time(when.ms, time));
+		kb_warn_hint("check the date and the time zone",
+			     "--at: %s has passed, so queues deliver the records immediately",
+			     kb_human_time(when.ms, time));
 	*due = when.ms;
 	return KB_OK;
 }
@@ -125,12 +127,12 @@ static const char *header_fault(const char *text, size_t len)
 	int64_t n, ms;
 
 	if (!len || strspn(text, "0123456789") != len)
-		return "is not a whole number, so queues deliver the record at once";
+		return "is not a whole number, so queues deliver the record immediately";
 	n = strtoll(text, NULL, 10);
 	if (n && n < DUE_MIN)
-		return "is too small, so queues deliver the record at once";
+		return "is too small, so queues deliver the record immediately";
 	if (n > DUE_MAX && kb_when_guess(n, &ms))
-		return "is too large, so queues delay the record for as long as they may";
+		return "is too large, so queues delay the record for the maximum time";
 	return NULL;
 }
 
@@ -200,9 +202,11 @@ int kb_schedule_check(struct produce *p)
 		kb_nl_close(&nl);
 	}
 	if (level < LEVEL)
-		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' on each node, and then 'kbroker cluster upgrade'",
-			       "queues would deliver the records at once: jobs for later need level %d, not %u", LEVEL,
-			       level);
+		return kb_fail(EOPNOTSUPP,
+			       "run 'kbroker upgrade' on each node, "
+			       "and then 'kbroker cluster upgrade'",
+			       "queues would deliver the records immediately: "
+			       "delayed jobs need cluster level %d, not %u", LEVEL, level);
 	ret = kb_schedule_record(p, p->message.timestamp);
 	if (ret == KB_OK && s->due - kb_now_ms() > GROUP_DELAY_MS)
 		kb_remark("a group delivers these jobs early unless its share.delay.max.ms is raised from 7 days");

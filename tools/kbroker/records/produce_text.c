@@ -46,7 +46,7 @@ static int drop_marks(struct produce *p, struct kbroker_message *m)
 		len -= p->crlf;
 	}
 	if (len != m->value_len && is_news(p, TOLD_DROPPED))
-		kb_warn("byte order marks and trailing CRs are left out; --keep-bytes keeps them");
+		kb_warn("byte order marks and trailing CRs are removed; --keep-bytes keeps them");
 	if (p->in.count == 1 && memchr(line, '\r', len) && is_news(p, TOLD_RETURN))
 		kb_warn("the first record contains a CR; if that ends a line, set --delimiter");
 	m->value = line;
@@ -65,7 +65,9 @@ static void split_key(struct produce *p, struct kbroker_message *m)
 	m->value = sep + p->key_sep_len;
 	m->value_len -= m->key_len + p->key_sep_len;
 	if (begins(text, m->key_len, UTF8_MARK) && is_news(p, TOLD_MARK))
-		kb_warn("a key begins with a byte order mark, which makes it another key");
+		kb_warn_hint("save the input without the mark, "
+			     "or let the command split it into lines",
+			     "a key begins with a byte order mark, which makes it a different key");
 }
 
 /** kb_produce_text() - pass one record of the input to the library */

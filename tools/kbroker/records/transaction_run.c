@@ -40,9 +40,11 @@ int kb_transaction_refused(int err, uint32_t timeout_ms)
 
 	switch (err) {
 	case EINVAL:
-		return kb_fail(err, "'kbroker broker describe' shows the limit: transaction.max.timeout.ms",
-			       "cannot begin a transaction with a time-out of %s: the broker allows less",
-			       kb_human_span(timeout_ms, span));
+		return kb_fail(err,
+			       "'kbroker broker describe' shows the limit: "
+			       "transaction.max.timeout.ms",
+			       "cannot begin a transaction with a timeout of %s: "
+			       "that exceeds the broker's limit", kb_human_span(timeout_ms, span));
 	case EOPNOTSUPP:
 		return kb_fail(err, "'kbroker cluster upgrade' enables them once all brokers support them",
 			       "cannot begin a transaction: this cluster does not support them yet");
@@ -66,7 +68,7 @@ const char *kb_transaction_lost(int err)
 	case ECANCELED:
 		return "it was open for too long, something in it failed, or an administrator aborted it";
 	case EBUSY:
-		return "a program that writes to it has not ended its last line";
+		return "a program that writes to it has not finished its last line";
 	case ENODEV:
 	case ETIMEDOUT:
 		return "the broker has stopped or does not answer";
@@ -82,7 +84,7 @@ int kb_transaction_failed(int err, const char *hint)
 		return kb_fail(err, hint, "the transaction was not committed: %s",
 			       kb_transaction_lost(err));
 	return kb_fail(err, "look for its records before you repeat it",
-		       "the transaction may have been committed, so its records are perhaps stored: %s",
+		       "the transaction may have been committed, so its records may be stored: %s",
 		       kb_transaction_lost(err));
 }
 

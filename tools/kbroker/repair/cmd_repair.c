@@ -70,8 +70,8 @@ static char *find_dir(struct kb_repair *r, const char *given)
 
 static int not_a_broker(const char *dir)
 {
-	return kb_fail(ENOENT, "name the broker's directory with --dir, and mount its disk",
-		       "%s is not the directory of a kbroker", dir);
+	return kb_fail(ENOENT, "specify the broker's directory with --dir, and mount its disk",
+		       "%s is not a broker's directory", dir);
 }
 
 /* The lock is held until the program ends. A dry run also works on a read-only disk. */
@@ -140,7 +140,8 @@ static int check_space(const struct kb_repair *r, bool *reserve)
 	free(path);
 	if (available >= needed)
 		return KB_OK;
-	return kb_fail(ENOSPC, "make room; a started broker can delete records of intact topics",
+	return kb_fail(ENOSPC,
+		       "free disk space; a running broker can delete records of intact topics",
 		       "the repair needs %s of free space in %s, but there is only %s",
 		       kb_human_bytes(needed, wants), r->inv.path, kb_human_bytes(available, has));
 }
@@ -201,7 +202,7 @@ static int repair(struct kb_repair *r)
 	else if (dry)
 		puts("\nThis was a dry run, so nothing was changed.");
 	if (ret == KB_OK && r->left)
-		return kb_fail(EUCLEAN, NULL, "some damage in %s is left", r->inv.path);
+		return kb_fail(EUCLEAN, NULL, "some corruption remains in %s", r->inv.path);
 	return ret;
 }
 
@@ -227,10 +228,10 @@ static int cmd_repair(int argc, char **argv)
 	int ret;
 
 	if (argc && kb_opt_has("dir"))
-		return kb_usage("name the directory only once");
+		return kb_usage("specify the directory only once");
 	dir = find_dir(&r, argc ? argv[0] : kb_opt_get("dir"));
 	ret = dir ? lock_dir(dir, &r.disk) :
-		    kb_usage("name the directory of broker %s with --dir", kb_broker_name());
+		    kb_usage("specify the directory of broker %s with --dir", kb_broker_name());
 	if (ret == KB_OK) {
 		kb_brokerdir_take(dir, &r.inv);
 		ret = repair(&r);

@@ -27,9 +27,11 @@ static int plan_meta(struct kb_repair *r)
 			KB_CONF_COPY(meta->cluster, conf.cluster_id);
 	}
 	if (r->inv.member && (meta->node < 0 || kbr_uuid_parse(meta->cluster, id)))
-		return kb_fail(ENOENT, "name the directory of the node's daemon with --daemon-dir",
-			       "%s belongs to a cluster, but its %s no longer says to which",
-			       r->inv.path, KB_META_FILE);
+		return kb_fail(ENOENT,
+			       "specify the directory of the node's daemon with --daemon-dir",
+			       "%s belongs to a cluster, "
+			       "but its %s no longer identifies the cluster", r->inv.path,
+			       KB_META_FILE);
 	kb_repair_will(r, KB_META_FILE, "write it again, for %s%s%s",
 		       meta->cluster[0] ? "cluster " : "a standalone broker", meta->cluster,
 		       meta->directory[0] ? "" : ", with a new directory id");
@@ -84,7 +86,7 @@ static int plan_journal(struct kb_repair *r)
 			r->ends_journal = false;
 	}
 	if (r->ends_journal)
-		kb_repair_will(r, "journal", exists ? "set it aside" : "go on without it");
+		kb_repair_will(r, "journal", exists ? "set it aside" : "continue without it");
 	return KB_OK;
 }
 
@@ -96,13 +98,13 @@ static void plan_rights(struct kb_repair *r, enum kb_rights_file which)
 	int err = r->inv.rights[which];
 
 	if (!kb_accepts_file(which))
-		kb_repair_wont(r, name, "put back a copy; or add --accept-loss %s, which %s",
-			       name + 1, "may bring back rights that were revoked");
+		kb_repair_wont(r, name, "restore a copy; or add --accept-loss %s, which %s",
+			       name + 1, "may restore permissions that were revoked");
 	else
-		kb_repair_will(r, name, "%s; review the rights before clients connect",
+		kb_repair_will(r, name, "%s; review the permissions before clients connect",
 			       err == ESTALE ? "accept it as it is" :
 			       err == EBADMSG && which == KB_RIGHTS_USERS ?
-			       "keep only well-formed lines" : "go on without it");
+			       "keep only well-formed lines" : "continue without it");
 }
 
 static bool sift_users(struct kb_disk *disk)

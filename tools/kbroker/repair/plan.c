@@ -77,10 +77,10 @@ static bool was_moved(struct kb_repair *r, const struct kb_log *log)
 	bool moved = log->linked || path;
 
 	if (log->linked)
-		kb_repair_wont(r, kb_log_name(log), "put the directory back in place of the link");
+		kb_repair_wont(r, kb_log_name(log), "replace the link with the directory itself");
 	else if (path)
 		kb_repair_wont(r, kb_log_name(log), "%s has this log; %s --accept-loss %s/%d", path,
-			       "put it back, or add", log->topic, log->partition);
+			       "rename it back, or add", log->topic, log->partition);
 	free(path);
 	return moved;
 }
@@ -98,7 +98,9 @@ static bool may_edit(struct kb_repair *r, const struct kb_scan *scan)
 	if (scan->dir.swapping)
 		kb_repair_wont(r, name, "start and stop the broker first, to end a compaction");
 	else if (scan->tangled >= 0)
-		kb_repair_wont(r, name, "segment %" PRId64 " is of another time; %s", scan->tangled,
+		kb_repair_wont(r, name,
+			       "segment %" PRId64 " is from a different copy of the log; %s",
+			       scan->tangled,
 			       "copy the log again into an empty directory, or restore a backup");
 	else if (absurd)
 		kb_repair_wont(r, name, "too many offsets are missing; restore a backup");
@@ -107,10 +109,13 @@ static bool may_edit(struct kb_repair *r, const struct kb_scan *scan)
 			       "after 'kbroker topic undelete' it is a log like any other");
 	else if (shared && !kb_accepts_log(log))
 		kb_repair_wont(r, name, "%s; if none has, see %s for --accept-loss %s/%d",
-			       "a start copies it from a replica that has the records",
+			       "at startup, "
+			       "the broker copies it from a replica that has the records",
 			       "LOST LOGS in kbroker-cluster(8)", log->topic, log->partition);
 	else if (shared && log->kind == KB_LOG_LIVE && has_leader(r, log))
-		kb_repair_wont(r, name, "the partition has a leader, from which a start copies it");
+		kb_repair_wont(r, name,
+			       "the partition has a leader, "
+			       "from which the broker copies it at startup");
 	else
 		return true;
 	return false;
@@ -173,21 +178,22 @@ static void describe_flaws(struct kb_repair *r, const struct kb_log_plan *plan)
 		headers += flaw->kind == KB_FLAW_HEADER;
 		spares += flaw->kind == KB_FLAW_SPARE;
 		if (kb_scan_is_loss(scan, flaw))
-			kb_repair_will(r, name, "give up offsets %" PRId64 " to %" PRId64,
+			kb_repair_will(r, name, "abandon offsets %" PRId64 " to %" PRId64,
 				       MAX(flaw->first, plan->log->offset[KB_LOG_STARTS]),
 				       flaw->end - 1);
 	}
 	if (scan->open_end)
-		kb_repair_will(r, name, "go on at offset %" PRId64 "; any later records are lost",
+		kb_repair_will(r, name,
+			       "continue at offset %" PRId64 "; any later records are lost",
 			       scan->next);
 	if (spares)
 		kb_repair_will(r, name, "restore %" PRIu64 " batches from the journal", spares);
 	if (headers)
 		kb_repair_will(r, name, "correct the headers of %" PRIu64 " batches", headers);
 	if (junk)
-		kb_repair_will(r, name, "set aside %s of damaged data", kb_human_bytes(junk, size));
+		kb_repair_will(r, name, "set aside %s of corrupt data", kb_human_bytes(junk, size));
 	if (kb_scan_has_loss(scan) && !strcmp(plan->log->topic, KB_GROUPS_TOPIC))
-		kb_repair_will(r, name, "let its groups go on from their last intact commits");
+		kb_repair_will(r, name, "let its groups continue from their last intact commits");
 	r->loses |= kb_scan_has_loss(scan) || r->moves_starts;
 }
 
@@ -202,7 +208,7 @@ static void describe(struct kb_repair *r, const struct kb_log_plan *plan)
 		kb_repair_will(r, name, "%sremove its marker file",
 			       scan->journal_bytes ? "replay the journal, and " : "");
 	if (scan->unreadable_count)
-		kb_repair_will(r, name, "copy the segments that the disk cannot read whole");
+		kb_repair_will(r, name, "copy the segments that the disk cannot read completely");
 	if (plan->edits)
 		describe_flaws(r, plan);
 	if (scan->doubtful.count)
@@ -210,7 +216,8 @@ static void describe(struct kb_repair *r, const struct kb_log_plan *plan)
 			       scan->doubtful.count, "kbroker topic undelete", log->topic,
 			       log->partition);
 	if (needs_rebuild(found))
-		kb_repair_will(r, name, "let the next start rebuild the wrong files from the log");
+		kb_repair_will(r, name,
+			       "let the broker rebuild the invalid files from the log at startup");
 	if (found->bad_id)
 		kb_repair_will(r, name, "replace " KB_TOPIC_ID_FILE);
 	if (log->assigned && log->kind == KB_LOG_STRAY)

@@ -118,8 +118,8 @@ static void do_without(struct kb_repair *r, struct kb_log_plan *plan, const char
 			       "the remote storage may have the lost records, but cannot be read",
 			       why, log->topic, log->partition);
 	else
-		kb_repair_will(r, kb_log_name(log), "%s (%s), and so perhaps replace records there",
-			       "go on without reading the remote storage", why);
+		kb_repair_will(r, kb_log_name(log), "%s (%s), which may replace records there",
+			       "continue without reading the remote storage", why);
 }
 
 static int move_local_start(struct kb_repair *r, struct kb_log_plan *plan, struct saved *saved)

@@ -62,7 +62,7 @@ void kb_repair_print(const struct kb_repair *r)
 {
 	print_problems(r, NULL);
 	print_steps(r, false, "The repair will:");
-	print_steps(r, true, "It leaves:");
+	print_steps(r, true, "It will not repair:");
 	fflush(stdout);
 }
 

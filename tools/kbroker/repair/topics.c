@@ -83,11 +83,12 @@ static void make_private(struct change *c)
 		return;
 	if (entry->value)
 		kb_repair_will(c->r, c->subject, "%s instead of %u:%u and %04o, since %s",
-			       "set the owner root and the mode 0600", entry->uid, entry->gid,
+			       "set the owner to root and the mode to 0600", entry->uid, entry->gid,
 			       entry->mode, "its last change may be lost");
 	else
 		kb_repair_will(c->r, c->subject,
-			       "set the owner root and the mode 0600, since its settings are lost");
+			       "set the owner to root and the mode to 0600, "
+			       "since its settings are lost");
 	entry->uid = 0;
 	entry->gid = 0;
 	entry->mode = PRIVATE_MODE;

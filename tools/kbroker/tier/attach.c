@@ -197,11 +197,12 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 
 	for (other = r->targets; other < target; other++)
 		if (!strcmp(other->name, target->name))
-			return kb_fail(EINVAL, "name one by its tier id; " HINT_LIST,
+			return kb_fail(EINVAL, "specify one by its tier id; " HINT_LIST,
 				       "the tiers %s and %s both have a topic %s", tier_id(other),
 				       tier_id(target), target->name);
 	if (!user && kb_catalog_find(&r->catalog, target->name))
-		return kb_fail(EEXIST, "choose another name with --as, or name only other topics",
+		return kb_fail(EEXIST,
+			       "choose another name with --as, or specify only other topics",
 			       "topic %s exists, and does not use the tier %s", target->name,
 			       tier_id(target));
 	if (!user)
@@ -371,8 +372,8 @@ int kb_tier_attach(int argc, char **argv)
 	if (ret == KB_OK && (kb.json || !kb.quiet))
 		ret = kb.json ? print_json(&r) : print_table(&r);
 	if (ret == KB_OK && r.partial)
-		ret = kb_fail(ENODATA, "put the missing objects back from a copy of the place",
-			      "the tier is not whole: the topics have all but what is named above");
+		ret = kb_fail(ENODATA, "restore the missing objects from a copy of the store",
+			      "the tier is incomplete: the topics lack the offsets listed above");
 	if (r.archive.store)
 		kb_archive_close(&r.archive);
 	kb_restore_release(&r);

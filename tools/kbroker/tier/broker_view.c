@@ -94,7 +94,7 @@ int kb_broker_view_check_touch(const struct kb_broker_view *broker)
 {
 	if (broker->in_touch)
 		return 0;
-	return kb_store_fail(-EHOSTDOWN, "this node is out of touch with its cluster");
+	return kb_store_fail(-EHOSTDOWN, "this node has lost contact with its cluster");
 }
 
 int kb_broker_view_set_token(struct kb_nl *nl, const struct kb_broker_view *broker,

@@ -33,7 +33,7 @@ static const struct kb_opt verify_opts[] = {
 };
 
 static const struct kb_opt own_opts[] = {
-	{ "discard", 0, NULL, "give up records in the store that are newer than the broker's" },
+	{ "discard", 0, NULL, "discard records in the store that are newer than the broker's" },
 	OPT_YES,
 	OPTS_PLACE,
 	{ 0 }

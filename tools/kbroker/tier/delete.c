@@ -31,7 +31,7 @@ static int find(const struct kb_tiers *tiers, const char *word, const struct kb_
 		}
 	}
 	if (named > 1)
-		return kb_fail(EINVAL, HINT_LIST, "%zu tiers have the name %s, so give an id",
+		return kb_fail(EINVAL, HINT_LIST, "%zu tiers have the name %s, so specify an id",
 			       named, word);
 	if (!named)
 		return kb_fail(ENOENT, HINT_LIST, "there is no tier %s in %s", word,
@@ -69,7 +69,7 @@ static bool is_confirmed(const struct kb_tier_entry *tier)
 	char size[16], *question;
 	bool yes;
 
-	question = kb_asprintf("Delete %s of records of %s for good?",
+	question = kb_asprintf("Permanently delete %s of records of %s?",
 			       kb_human_bytes(tier->folder->bytes, size),
 			       tier->name ?: tier->folder->id);
 	yes = kb_confirm(question);
@@ -101,7 +101,7 @@ static int delete(struct kb_tiers *tiers, const struct kb_tier_entry *tier)
 		return kb_fail(-err, err == -EPERM ? "'kbroker tier own' makes it the owner" : NULL,
 			       "cannot delete the tier %s: %s", sweep.tier_id, kb_store_error());
 	if (!yes)
-		return kb_fail(ECANCELED, "add --yes to delete its records for good",
+		return kb_fail(ECANCELED, "add --yes to delete its records permanently",
 			       "the tier %s was not deleted", sweep.tier_id);
 	kb_note("deleted %" PRIu64 " objects", tier->folder->objects);
 	return KB_OK;

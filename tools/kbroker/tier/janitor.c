@@ -174,7 +174,7 @@ static int admit(struct kb_janitor *janitor, const struct kb_broker_view *broker
 	int ret;
 
 	if (use < KB_TIER_IN_USE)
-		return kb_store_fail(-ESTALE, "no topic uses the tier %s any more", id);
+		return kb_store_fail(-ESTALE, "the tier %s is no longer used by any topic", id);
 	ret = kb_tier_owner_term(janitor->owner, KB_TIER_TO_WRITE, term);
 	if (ret <= 0)
 		return ret;
@@ -262,8 +262,9 @@ static int place_tombstone(struct kb_janitor *janitor, const struct ward *ward,
 	*stone = (struct kb_tombstone) { .until_ms = until_ms };
 	err = may_write(janitor) ?: kb_tombstone_write(janitor->store, ward->id, stone);
 	if (!err && !ward->witnessed)
-		kb_warn("no topic uses the tier %s, so it is freed after deleted.topic.retention.ms; see 'kbroker tier attach'",
-			ward->id);
+		kb_warn("no topic uses the tier %s, so it is freed after "
+			"deleted.topic.retention.ms; 'kbroker tier attach' keeps its records, "
+			"and 'kbroker tier delete' frees it now", ward->id);
 	return err;
 }
 
@@ -286,7 +287,7 @@ static int sweep_folder(struct kb_janitor *janitor, struct ward *ward)
 		if (err)
 			return err;
 		ward->emptied = true;
-		kb_remark("freed the tier %s, which no topic uses any more", ward->id);
+		kb_remark("freed the tier %s, which is no longer used by any topic", ward->id);
 		if (janitor->broker.clustered)
 			return postpone(ward, LINGER_MS);
 	}
@@ -370,8 +371,9 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 	if (ward->use == KB_TIER_DELETED)
 		return note_trash(janitor, ward, true);
 	if (ward->use == KB_TIER_LAPSED) {
-		kb_warn("the topic of the tier %s is not tiered, but the tier stays without remote.log.delete.on.disable=true",
-			ward->id);
+		kb_warn("the tier %s is kept although its topic is not tiered; "
+			"set remote.log.delete.on.disable=true to free it, "
+			"or remote.storage.enable=true to use it", ward->id);
 		return 0;
 	}
 	err = tend_unused(janitor, ward);
@@ -391,7 +393,8 @@ static void tend_if_due(struct kb_janitor *janitor, struct ward *ward)
 		ward->pause_ms = 0;
 	} else {
 		if (!ward->pause_ms)
-			kb_warn("cannot look after the tier %s: %s", ward->id, kb_store_error());
+			kb_warn("cannot maintain the tier %s, and will try again: %s", ward->id,
+				kb_store_error());
 		ward->pause_ms = ward->pause_ms < RETRY_MS_MAX ? ward->pause_ms + RETRY_MS :
 								 RETRY_MS_MAX;
 	}

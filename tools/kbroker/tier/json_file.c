@@ -11,7 +11,7 @@
 
 int kb_json_file_damaged(const struct kb_store *store, const char *key)
 {
-	return kb_store_fail(-EBADMSG, "%s/%s is damaged", store->location, key);
+	return kb_store_fail(-EBADMSG, "%s/%s is corrupt", store->location, key);
 }
 
 static int parse(const struct kb_store *store, const char *key, const char *text, size_t len,

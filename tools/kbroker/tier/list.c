@@ -141,7 +141,8 @@ static int is_owner(const struct kb_tiers *tiers)
 		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
 			tiers->store->location, kb_store_error());
 	else if (owns < 0 && tiers->count)
-		kb_warn("cannot tell whether this broker is the owner: %s", kb_store_error());
+		kb_warn_hint("see OWNERSHIP in kbroker-tier(8)",
+			     "cannot tell whether this broker is the owner: %s", kb_store_error());
 	return owns;
 }
 

@@ -13,8 +13,8 @@
 #include "transfer/mirror_batch.h"
 
 #define MAGIC_LEN	(sizeof(KB_ENCRYPTED_MAGIC) - 1)
-#define WRONG_CHECKSUM	"is damaged: its checksum is wrong"
-#define WRONG_BATCHES	"does not have the batches that its name says"
+#define WRONG_CHECKSUM	"is corrupt: its checksum is wrong"
+#define WRONG_BATCHES	"has batches that do not match its name"
 
 _Static_assert(KB_TIER_FILLER_LEN == KBR_BATCH_HEADER_LEN, "a filler is only a header");
 
@@ -66,7 +66,7 @@ static int fail(const struct kb_tier_folder *folder, const struct kb_tier_object
 static int check_size(const struct kb_tier_folder *folder, const struct kb_tier_object *object)
 {
 	if (object->bytes > KB_OBJECT_BYTES + KBR_BATCH_BYTES_MAX)
-		return fail(folder, object, -EBADMSG, "is damaged: it is too large");
+		return fail(folder, object, -EBADMSG, "is corrupt: it is too large");
 	return 0;
 }
 
@@ -89,9 +89,9 @@ static int download(const struct kb_tier_folder *folder, const struct kb_tier_ob
 	if (err == -ENOENT)
 		return fail(folder, object, err, "is missing");
 	if (err == -EFBIG || err == -ERANGE || (!err && size != object->bytes))
-		return fail(folder, object, -EBADMSG, "is damaged: its size has changed");
+		return fail(folder, object, -EBADMSG, "is corrupt: its size has changed");
 	if (!err && !at && len >= MAGIC_LEN && !memcmp(data, KB_ENCRYPTED_MAGIC, MAGIC_LEN))
-		return fail(folder, object, -ENOKEY, "is encrypted; name its key with --key-file");
+		return fail(folder, object, -ENOKEY, "is encrypted; pass its key with --key-file");
 	return err;
 }
 
@@ -247,8 +247,9 @@ int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 		if (!decode(&batch, data, at, object->bytes) || batch.base_offset < next ||
 		    kbr_batch_last_offset(&batch) >= object->end ||
 		    kbr_batch_check_crc(data + at, batch.size))
-			return kb_store_fail(-EBADMSG, "the log is damaged at offset %" PRId64
-					     "; see 'kbroker log check'", next);
+			return kb_store_fail(-EBADMSG,
+					     "the log is corrupt at offset %" PRId64 "; see "
+					     "'kbroker log check'", next);
 		if (batch.max_timestamp > object->newest_ms)
 			object->newest_ms = batch.max_timestamp;
 		object->last_batch = batch.base_offset;

@@ -104,7 +104,7 @@ int kb_tiers_load(struct kb_tiers *tiers)
 	if (err)
 		return kb_tiers_refuse(err);
 	if (!tiers->has_broker && !tiers->count && tiers->owner_error == -ENOENT)
-		return kb_fail(ENOENT, "name the place that is in " KB_CONFIG_TIER_LOCATION,
+		return kb_fail(ENOENT, "specify the location that is in " KB_CONFIG_TIER_LOCATION,
 			       "there are no tiers in %s", tiers->store->location);
 	qsort(tiers->list, tiers->count, sizeof(*tiers->list), compare_tiers);
 	return KB_OK;

@@ -29,7 +29,7 @@ static int begin_term(struct kb_tiers *tiers, struct kb_broker_view *broker)
 		return kb_tiers_refuse(err);
 	if (strcmp(broker->token, token))
 		return kb_fail(EINVAL, "if this node sets it, delete that config and try again",
-			       "this broker has another " KB_CONFIG_TIER_OWNER " than the new one");
+			       "this broker's " KB_CONFIG_TIER_OWNER " differs from the new value");
 	return KB_OK;
 }
 
@@ -73,8 +73,9 @@ static int check_records(struct kb_tiers *tiers)
 			       tiers->store->location);
 	return kb_fail(EEXIST,
 		       "to keep both with 'kbroker tier attach', see ROLLBACKS in kbroker-tier(8); "
-		       "--discard gives up the store's",
-		       "this broker's new records would replace those in %s", tiers->store->location);
+		       "--discard abandons the store's records",
+		       "this broker's new records would replace those in %s",
+		       tiers->store->location);
 }
 
 /* Only a person is asked. */
@@ -87,8 +88,9 @@ static int ask(struct kb_tiers *tiers)
 		return kb_tiers_refuse(err);
 	if (tiers->owner_error || kb_opt_has("yes") || kb.json || !isatty(STDIN_FILENO) ||
 	    kb_confirm(strcmp(tiers->owner.origin, broker.origin) ?
-		       "Another broker or cluster owns the store, and will stop using it. Go on?" :
-		       "Any other copy of this broker will stop using the store. Go on?"))
+		       "Another broker or cluster owns the store, "
+		       "and will stop using it. Continue?" :
+		       "Any other copy of this broker will stop using the store. Continue?"))
 		return KB_OK;
 	return kb_fail(ECANCELED, NULL, "the owner of %s was not changed", tiers->store->location);
 }

@@ -186,7 +186,7 @@ static int claim(struct kb_tier_owner *owner, struct kb_owner_file *file)
 	if (err)
 		return kb_store_fail(-ENOMEDIUM, "%s is not where the tiered topics are; %s, %s",
 				     store->location, "correct " KB_CONFIG_TIER_LOCATION,
-				     "or copy the former place's contents there");
+				     "or copy the previous location's contents there");
 	if (is_new && !owner->passive) {
 		err = has_keys(store, KB_KEY_TIER) ?:
 		      kb_owner_file_write(store, broker->origin, token_of(broker));
@@ -202,7 +202,7 @@ static int claim(struct kb_tier_owner *owner, struct kb_owner_file *file)
 	return kb_store_fail(-ENOMEDIUM, "%s has lost " KB_TIER_OWNER_KEY "; %s%s; %s",
 			     store->location, "check that it is mounted",
 			     broker->clustered ? " and the same on all nodes" : "",
-			     "if its contents are lost for good, run 'kbroker tier own'");
+			     "if its contents are permanently lost, run 'kbroker tier own'");
 }
 
 /* Give the token FIRST to a broker that has none. Returns 1, 0 or a negative errno. */
@@ -267,8 +267,8 @@ static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int6
 	if (owner->has_watched)
 		return 1;
 	return kb_store_fail(KB_TIER_WATCHING,
-			     "waiting %d seconds to see that no other copy of this broker uses %s",
-			     WATCH_MS / 1000, owner->store->location);
+			     "waiting %d seconds to verify that no other copy of this "
+			     "broker uses %s", WATCH_MS / 1000, owner->store->location);
 }
 
 static int check_marks(struct kb_tier_owner *owner, bool renew)

@@ -73,7 +73,7 @@ static int await_broker(struct kb_nl *nl, struct kb_survey *survey, int *fd)
 			break;
 		if (*fd == -EBUSY && ++busy > BUSY_ROUNDS)
 			return kb_fail(EBUSY, "'systemctl status kbroker-tier' may show it",
-				       "another 'kbroker tier run' serves this broker already");
+				       "another 'kbroker tier run' already serves this broker");
 		if (*fd != -EBUSY && *fd != -ENODEV && *fd != -EAGAIN && *fd != -ENOENT)
 			return kb_nl_refused(nl, *fd, NULL, "cannot serve the remote storage");
 	} while (!kb_poll(NULL, 0, ROUND_MS) || !kb_interrupted());

@@ -99,7 +99,8 @@ static int open_store(struct kb_tier_service *service)
 	service->keep = kb_tier_keep_new(service->store);
 	service->janitor = kb_janitor_start(service->store, service->owner);
 	if (!service->janitor) {
-		kb_warn("cannot start a thread: %s", strerror(errno));
+		kb_warn("cannot start a thread: %s; raise the service's limit on tasks or memory",
+			strerror(errno));
 		poll(NULL, 0, RETRY_MS_MAX);
 		kb_tier_service_end(service);
 		return kb_store_fail(-EAGAIN, "the service starts again");

@@ -52,11 +52,11 @@ static int check_unused(const struct kb_sweep *sweep)
 
 	use = kb_topics_view_use(&topics, sweep->tier_id, sweep->topic_id, &user);
 	if (!err && use == KB_TIER_DELETED)
-		err = kb_store_fail(-EBUSY, "its topic %s can still be undeleted; %s %s' ends that",
+		err = kb_store_fail(-EBUSY, "its topic %s can still be undeleted; %s %s' purges it",
 				    user->name, "'kbroker topic delete --now", user->name);
 	else if (!err && use >= KB_TIER_IN_USE)
 		err = kb_store_fail(-EBUSY, "the topic %s uses it; %s", user->name,
-				    "delete that topic, or switch its remote.storage.enable off");
+				    "delete that topic, or set its remote.storage.enable to false");
 	kb_topics_view_free(&topics);
 	return err;
 }

@@ -17,7 +17,7 @@
 #include "tier/overview.h"
 
 #define HINT_LOST \
-	"put the objects back from a copy of the store, or give up their records with " \
+	"restore the objects from a copy of the store, or discard their records with " \
 	"'kbroker partition delete-records'"
 
 /**
@@ -245,7 +245,7 @@ static void begin_tier(struct verifying *v)
 		kb_fail(EBADMSG, tier->use == KB_TIER_IN_USE ?
 			"the service writes it again when it starts" : NULL,
 			"the file 'topic' of the tier %s is %s", v->folder.id,
-			tier->file_error == -ENOENT ? "missing" : "damaged");
+			tier->file_error == -ENOENT ? "missing" : "corrupt");
 	}
 	if (!kb.json)
 		return;
@@ -288,7 +288,7 @@ static int refuse(const struct kb_tier_entry *former, size_t faulty, size_t chec
 		kb_asprintf("%s may have lost its %s; 'kbroker tier attach --as NAME -- %s' %s",
 			    former->name, KB_CONFIG_TIER_ID, former->folder->id,
 			    "makes its former tier readable as another topic");
-	int ret = kb_fail(EBADMSG, hint ?: HINT_LOST, "tiers that are not whole: %zu of %zu",
+	int ret = kb_fail(EBADMSG, hint ?: HINT_LOST, "tiers that failed verification: %zu of %zu",
 			  faulty, checked);
 
 	free(hint);
@@ -325,7 +325,7 @@ static int verify(struct verifying *v)
 	if (ret == KB_OK && tiers->owner_error && has_objects)
 		ret = kb_fail(EBADMSG, "'kbroker tier own' writes it again",
 			      "%s/" KB_TIER_OWNER_KEY " is %s", tiers->store->location,
-			      tiers->owner_error == -ENOENT ? "missing" : "damaged");
+			      tiers->owner_error == -ENOENT ? "missing" : "corrupt");
 	if (faulty)
 		return refuse(former, faulty, checked);
 	if (ret == KB_OK && !checked)

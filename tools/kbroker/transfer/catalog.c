@@ -196,7 +196,8 @@ int kb_partition_trim(struct kb_nl *nl, const char *topic, int32_t partition, in
 	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, (uint32_t)partition);
 	kb_put_u64(msg, KBROKER_A_PARTITION_LOG_START, (uint64_t)offset);
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
-	return kb_op_result(nl, err, op, NULL, "cannot let %s partition %" PRId32 " begin at offset %" PRId64,
+	return kb_op_result(nl, err, op, NULL,
+			    "cannot set the start of %s partition %" PRId32 " to offset %" PRId64,
 			    topic, partition, offset);
 }
 
@@ -230,5 +231,5 @@ int kb_check_pattern(const char *pattern)
 		return KB_OK;
 	}
 	regerror(err, &regex, reason, sizeof(reason));
-	return kb_usage("'%s' is no regular expression: %s", pattern, reason);
+	return kb_usage("'%s' is not a valid regular expression: %s", pattern, reason);
 }

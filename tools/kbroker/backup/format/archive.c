@@ -90,10 +90,11 @@ int kb_archive_refuse(int err)
 	if (err == -EINTR)
 		return kb_fail(err, "run the same command again to continue", "interrupted");
 	if (err == -ENOKEY)
-		return kb_fail(err, "all backups of a place have the key of one --key-file, or none", "%s",
-			       kb_store_error());
+		return kb_fail(err, "all backups in a destination use the same --key-file, or none",
+			       "%s", kb_store_error());
 	return kb_fail(err, err == -ENOSPC || err == -EDQUOT ?
-		       "earlier backups are whole; free space, as with 'kbroker backup prune', and run it again" : NULL,
+		       "earlier backups are intact; free space, "
+		       "for example with 'kbroker backup prune', and try again" : NULL,
 		       "%s", kb_store_error());
 }
 
@@ -165,7 +166,9 @@ void kb_archive_warn_missing(const struct kb_archive *archive)
 	size_t i;
 
 	for (i = 0; i < archive->missing_count; i++)
-		kb_warn("the manifest of backup %s is missing", archive->missing[i]);
+		kb_warn_hint("if you need that backup, "
+			     "restore the file before a prune removes its objects",
+			     "the manifest of backup %s is missing", archive->missing[i]);
 }
 
 static void forget_ids(struct kb_archive *archive)
@@ -243,7 +246,8 @@ int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_a
 	ret = kb_archive_refresh(archive);
 	if (ret == KB_OK && !has_enough(archive, need))
 		ret = kb_fail(ENOENT,
-			      "name the place that was given to 'kbroker backup'; it has the directory 'backups'",
+			      "specify the destination that was given to 'kbroker backup'; "
+			      "it contains the directory 'backups'",
 			      "there is no backup in %s", archive->store->location);
 	if (ret != KB_OK)
 		kb_archive_close(archive);
@@ -266,7 +270,8 @@ int kb_archive_find(const struct kb_archive *archive, const char *text, size_t *
 		if (strncmp(id, text, len) || (id[len] && id[len] != '-'))
 			continue;
 		if (found++)
-			return kb_fail(EINVAL, "give the whole id", "two backups have the number %s: %s and %s", text,
+			return kb_fail(EINVAL, "specify the full id",
+				       "two backups have the number %s: %s and %s", text,
 				       archive->ids[*index], id);
 		*index = i;
 	}
@@ -299,7 +304,9 @@ static int blame_key(const struct kb_archive *archive, size_t index, const char 
 	int err;
 
 	if (can_decrypt(archive, index - 1) || can_decrypt(archive, index + 1))
-		err = kb_store_fail(-EBADMSG, "%s/%s is damaged, or has another key than the rest",
+		err = kb_store_fail(-EBADMSG,
+				    "%s/%s is corrupt, "
+				    "or is encrypted with a different key than the rest",
 				    archive->store->location, key);
 	else
 		err = kb_store_fail(-ENOKEY, "%s", cause);
@@ -422,15 +429,16 @@ int kb_object_read(struct kb_store *store, const char *key, const struct kb_run 
 		return kb_store_fail(err, "offsets %" PRId64 " to %" PRId64 ": %s", run->first,
 				     run->end - 1, kb_store_error());
 	if (err == -EFBIG || (!err && len != run->bytes))
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged: it has %zu bytes instead of %" PRIu32,
-				     store->location,
-				     key, len, run->bytes);
+		return kb_store_fail(-EBADMSG,
+				     "%s/%s is corrupt: it has %zu bytes instead of %" PRIu32,
+				     store->location, key, len, run->bytes);
 	if (err)
 		return err;
 	kb_digest(buf, len, digest);
 	kb_store_blind(store, digest);
 	if (memcmp(digest, run->digest, sizeof(digest)))
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged: its checksum is wrong", store->location, key);
+		return kb_store_fail(-EBADMSG, "%s/%s is corrupt: its checksum is wrong",
+				     store->location, key);
 	return 0;
 }
 
@@ -441,13 +449,14 @@ int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *ru
 	if (run->tier)
 		return kb_tier_run_read(run, buffer);
 	if (run->level)
-		return kb_store_fail(-EBADMSG, "%s/%s is missing or damaged", store->location, key);
+		return kb_store_fail(-EBADMSG, "%s/%s is missing or corrupt", store->location, key);
 	kb_buffer_reserve(buffer, run->bytes);
 	err = kb_object_read(store, key, run, buffer->data);
 	if (err)
 		return err;
 	if (!has_batches(run, buffer->data))
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged: it does not have the batches that its name says",
+		return kb_store_fail(-EBADMSG,
+				     "%s/%s is corrupt: its batches do not match its name",
 				     store->location, key);
 	return 0;
 }

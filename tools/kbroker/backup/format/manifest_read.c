@@ -305,7 +305,7 @@ int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manife
 
 	*manifest = (struct kb_manifest) { 0 };
 	if (!checksum_holds(text, len) || !begins(text, len, KB_MANIFEST_MAGIC)) {
-		strcpy(why, "it is damaged: its checksum is wrong");
+		strcpy(why, "it is corrupt: its checksum is wrong");
 		return -EBADMSG;
 	}
 	/* The trailer ends the number at the latest. */
@@ -319,6 +319,6 @@ int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manife
 	if (!wrong)
 		return 0;
 	kb_manifest_free(manifest);
-	snprintf(why, 128, "it is damaged: line %zu is not valid", wrong);
+	snprintf(why, 128, "it is corrupt: line %zu is not valid", wrong);
 	return -EBADMSG;
 }

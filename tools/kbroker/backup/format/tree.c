@@ -22,7 +22,7 @@ int kb_tree_read(const struct kb_tree *tree, const struct kb_run *list, struct k
 
 	*runs = (struct kb_saved_partition) { 0 };
 	if (!err && !kb_runs_parse(text, list, runs))
-		err = kb_store_fail(-EBADMSG, "%s/%s is damaged: it is not the list that its name says",
+		err = kb_store_fail(-EBADMSG, "%s/%s is corrupt: the list does not match its name",
 				    tree->store->location, key);
 	free(text);
 	return err;

@@ -111,9 +111,10 @@ static int find_first(const struct checking *c, const struct kb_topic *topic,
 	    end_before(all, extent, false) < extent->base)
 		*first = 0;
 	else
-		kb_warn("the first backup of %s partition %" PRId32 " begins at offset %" PRId64
-			", because older records were deleted", topic->name, extent->index,
-			extent->base);
+		kb_warn_hint("if they were newer than the hold, check the topic's retention limits",
+			     "the first backup of %s partition %" PRId32 " begins at "
+			     "offset %" PRId64 ", because older records were deleted", topic->name,
+			     extent->index, extent->base);
 	return 0;
 }
 

@@ -31,7 +31,7 @@
 #define SIGN_SIZE	64
 /* Backups can replace the files between their listing and their reading. */
 #define LOAD_TRIES	3
-#define HINT_LOST	"see \"Damage\" in kbroker-backup(8)"
+#define HINT_LOST	"see \"Corruption\" in kbroker-backup(8)"
 #define HINT_COPY	"the next backup writes the ledger again"
 
 struct file {
@@ -80,7 +80,7 @@ static int parse_file(struct kb_ledger *ledger, const struct file *file, const c
 		return kb_store_fail(err, "%s/%s needs a newer version of kbroker", location,
 				     file->key);
 	if (err || ledger->loaded != file->generation)
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged", location, file->key);
+		return kb_store_fail(-EBADMSG, "%s/%s is corrupt", location, file->key);
 	return 0;
 }
 

@@ -89,7 +89,8 @@ int kb_ledger_check_expiry(const struct kb_ledger *ledger)
 
 	if (!expires_early(ledger))
 		return KB_OK;
-	return kb_fail(ETIME, "remove the rule; until then, backups are saved but release no hold",
+	return kb_fail(ETIME,
+		       "remove the rule; until then, backups are saved but do not advance the hold",
 		       "a lifecycle rule expires the history after %s, but it must be kept for %s",
 		       kb_human_span(ledger->place->expiry->history_ms, lifetime),
 		       kb_human_span(ledger->span_ms, span));

@@ -136,7 +136,7 @@ int kb_ledger_list(const char *place)
 	kb_fresh_warn_gone(archive.store->location);
 	ret = kb_ledger_load(&archive, &ledger);
 	if (ret == KB_OK && !ledger.span_ms)
-		ret = kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",
+		ret = kb_fail(ENOENT, "'kbroker backup --keep-history' creates one",
 			      "%s keeps no history", archive.store->location);
 	ret = ret ?: print_history(&ledger);
 	kb_ledger_free(&ledger);

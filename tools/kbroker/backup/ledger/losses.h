@@ -11,7 +11,7 @@
 #include "backup/ledger/ledger.h"
 #include "cli/json.h"
 
-#define KB_HINT_LOSSES	"if these records are gone for good, run 'kbroker backup acknowledge'"
+#define KB_HINT_LOSSES	"if these records are permanently lost, run 'kbroker backup acknowledge'"
 
 /* A loss only moves to a later state. */
 enum kb_loss_state {

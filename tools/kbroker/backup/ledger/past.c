@@ -294,12 +294,13 @@ static int check_start(struct kb_past *past, const struct reader *r)
 	int err = 0;
 
 	if (chain->rival)
-		err = kb_store_fail(-ENODATA, "the log has replaced records: backup %" PRId64
-				    " has another one at offset %" PRId64,
+		err = kb_store_fail(-ENODATA,
+				    "records in the log were replaced: "
+				    "backup %" PRId64 " has a different record at offset %" PRId64,
 				    chain->rival->last_backup, chain->start);
 	else if (chain->start && past->unread &&
 		 (!oldest || past->unread <= oldest->extent->first_backup))
-		err = kb_store_fail(-ENODATA, "the manifest of backup %" PRId64 " is damaged",
+		err = kb_store_fail(-ENODATA, "the manifest of backup %" PRId64 " is corrupt",
 				    past->unread);
 	else if (chain->start && !chain->known)
 		err = kb_store_fail(-ENODATA, "%s has no backup of this topic, or it is compacted",
@@ -458,7 +459,8 @@ static int search_time(struct kb_past *past, struct reader *r, int64_t ms, int64
 	if (in_log.offset > r->chain.end)
 		*offset = in_log.offset;
 	ret = is_in_log(r, r->chain.end);
-	return ret ? MIN(ret, 0) : kb_store_fail(-ENODATA, "retention has overtaken the search");
+	return ret ? MIN(ret, 0) : kb_store_fail(-ENODATA,
+						 "retention deleted records during the search");
 }
 
 static void warn_of_namesake(struct kb_past *past, const struct reader *r)
@@ -470,8 +472,9 @@ static void warn_of_namesake(struct kb_past *past, const struct reader *r)
 		past->warned = all.list[i]->part.count && !has_id(r, all.list[i]) &&
 			       !kb_kin_has_original(&past->kin, all.list[i]);
 		if (past->warned)
-			kb_warn("the place has another topic %s too; '--backup %" PRId64
-				"' reads that one", past->topic, all.list[i]->last_backup);
+			kb_warn("the destination also has another topic named %s; "
+				"'--backup %" PRId64 "' reads that one", past->topic,
+				all.list[i]->last_backup);
 	}
 }
 
@@ -662,7 +665,7 @@ int kb_past_open(const char *topic, struct kb_past **result)
 	*result = past;
 	ret = load(past);
 	if (ret == KB_OK && !archive.count && !past->ledger.span_ms)
-		return kb_fail(ENOENT, "name the place that was given to 'kbroker backup'",
+		return kb_fail(ENOENT, "specify the destination that was given to 'kbroker backup'",
 			       "there is no backup in %s", archive.store->location);
 	return ret ?: backup ? choose_topic(past) : KB_OK;
 }

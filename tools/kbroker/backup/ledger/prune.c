@@ -48,7 +48,7 @@ static int spare(const struct kb_archive *archive, size_t index, struct kb_head 
 	int err;
 
 	if (head->origin) {
-		kb_remark("backup %s stays until it is in the history", archive->ids[index]);
+		kb_remark("backup %s is kept until it is in the history", archive->ids[index]);
 		head->doomed = false;
 		return KB_OK;
 	}
@@ -178,7 +178,8 @@ static int save(const struct sweeping *s, struct kb_ledger *ledger, struct kb_lo
 	if (!new_span)
 		return KB_OK;
 	return kb_fail(err, "prune backups without --keep-history first, and then repeat this",
-		       "the new span frees too little to be saved: %s", kb_store_error());
+		       "the new time span does not free enough space to save the ledger: %s",
+		       kb_store_error());
 }
 
 static int sweep(struct sweeping *s, const struct kb_archive *archive, struct kb_ledger *ledger,
@@ -188,7 +189,7 @@ static int sweep(struct sweeping *s, const struct kb_archive *archive, struct kb
 	char text[24];
 
 	if (!ledger->span_ms && span_ms)
-		return kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",
+		return kb_fail(ENOENT, "'kbroker backup --keep-history' creates one",
 			       "nothing was removed: %s keeps no history", ledger->place->location);
 	if (!ledger->span_ms)
 		return KB_OK;
@@ -197,8 +198,10 @@ static int sweep(struct sweeping *s, const struct kb_archive *archive, struct kb
 	    (new_span && kb_ledger_expire(ledger)) || find_garbage(s, ledger))
 		return KB_REFUSED;
 	if (s->strays.taken || s->strays.waiting.count)
-		kb_warn("the history keeps objects that its ledger did not name: %zu",
-			s->strays.taken + s->strays.waiting.count);
+		kb_warn_hint("this is normal after an interrupted backup or a restored ledger; "
+			     "if it recurs after a backup, these objects are corrupt",
+			     "the history keeps objects that its ledger did not list: %zu",
+			     s->strays.taken + s->strays.waiting.count);
 	if (!lock || !(new_span || s->strays.taken || s->strays.forgotten))
 		return KB_OK;
 	if (save(s, ledger, lock, new_span))

@@ -21,11 +21,11 @@ int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own)
 	if (err && err != -ENOENT)
 		ret = kb_nl_refused(nl, err, NULL, "cannot read group %s", name);
 	else if (group && group->offsets_count && own)
-		ret = kb_fail(EEXIST, hint, "this place already has the hold %s", hold);
+		ret = kb_fail(EEXIST, hint, "this destination already has the hold %s", hold);
 	else if (group && group->offsets_count)
 		ret = kb_fail(EEXIST, hint,
-			      "another place has the hold %s, or this one has lost its history",
-			      hold);
+			      "another destination has the hold %s, "
+			      "or this one has lost its history", hold);
 	kb_groups_free(&groups);
 	free(hint);
 	free(name);
@@ -102,7 +102,7 @@ static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *to
 			kb_group_put_offset(msg, topic->name, p, &ends[p]);
 		if (!msg || (p + 1 < topic->partitions && (p + 1) % KB_GROUP_OFFSETS_STEP))
 			continue;
-		ret = kb_group_change(nl, msg, "cannot tell retention which records are saved");
+		ret = kb_group_change(nl, msg, "cannot advance the retention hold");
 		msg = NULL;
 	}
 	return ret;
@@ -128,7 +128,7 @@ int kb_ledger_release(struct kb_nl *nl, const struct kb_losses *losses,
 		any = true;
 	}
 	if (ret == KB_OK && !any)
-		kb_remark("no topic of this backup waits for it: none has %s in %s", group,
+		kb_remark("the hold has no effect: no topic of this backup has %s in %s", group,
 			  KB_CONFIG_HOLD_GROUPS);
 	kb_catalog_free(&catalog);
 	free(buffer.data);

@@ -226,13 +226,16 @@ static int finish(struct updating *u)
 		return kb_fail(EAGAIN, "run the same command again",
 			       "backup %s is not in the history, which keeps changing", own->id);
 	if (u->span_ms && u->span_ms < u->ledger.span_ms)
-		kb_warn("the place keeps its history for %s; only a prune shortens that",
+		kb_warn("the destination keeps its history for %s; "
+			"only 'kbroker backup prune --keep-history' shortens that",
 			kb_human_span(u->ledger.span_ms, span));
 	if (kb_ledger_check_expiry(&u->ledger))
 		return KB_REFUSED;
 	if (u->ledger.hold && u->ledger.home != home_of(u->ledger.place))
-		kb_warn("the place was moved or copied, so it releases nothing without '--hold %s'",
-			u->ledger.hold);
+		kb_warn_hint("if it replaces the original destination, "
+			     "pass --keep-history and --hold again",
+			     "the destination was moved or copied, "
+			     "so it does not advance the hold without '--hold %s'", u->ledger.hold);
 	else if (u->ledger.hold && kb_ledger_release(u->nl, &u->losses, u->saving, &u->added))
 		return KB_REFUSED;
 	if (u->added.lost)
@@ -262,7 +265,7 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 	kb_fresh_warn_gone(place);
 	if (ret == KB_OK && u.gone)
 		ret = kb_fail(ENODATA, KB_HINT_LOSSES,
-			      "backup %s was saved, but the earlier history is gone",
+			      "backup %s was saved, but the earlier history is lost",
 			      saving->manifest.id);
 	kb_losses_free(&u.losses);
 	kb_added_free(&u.added);

@@ -113,9 +113,10 @@ static int check_extent(struct verifying *v, const struct kb_extent *extent,
 	}
 	if (cursor.rebuilt)
 		kb_workers_say(&v->workers,
-			       kb_warn("the history of %s partition %" PRId32
-				       " has lost a list, but none of its objects",
-				       extent->saved.topic.name, extent->index));
+			       kb_warn_hint("check the destination's storage",
+					    "the history of %s partition %" PRId32 " has lost an "
+					    "object list, but none of its objects",
+					    extent->saved.topic.name, extent->index));
 	kb_cursor_release(&cursor);
 	return err;
 }
@@ -157,8 +158,8 @@ static int verify(struct verifying *v, int jobs)
 			      "archived objects of the history: %zu of %zu", (size_t)v->archived,
 			      (size_t)v->objects);
 	if (v->faults)
-		ret = kb_fail(EBADMSG, "the next backup replaces them, as far as it has them",
-			      "missing or damaged objects of the history: %zu of %zu",
+		ret = kb_fail(EBADMSG, "the next backup replaces those whose records it has",
+			      "missing or corrupt objects of the history: %zu of %zu",
 			      (size_t)v->faults, (size_t)v->objects);
 	if (kb_losses_count(&v->losses, KB_LOSS_OPEN))
 		ret = kb_fail(ENODATA, KB_HINT_LOSSES, "the history has unacknowledged losses");

@@ -65,8 +65,8 @@ static void choose_configs(struct kb_restoring *r)
 		if (now->is_default && !shared && !is_local(then->name))
 			kb_config_list_put(&r->configs, then->name, then->value, false);
 		else
-			kb_remark("the broker keeps %s=%s; that of the backup had %s", then->name, now->value,
-				  kb_disarm(then->value));
+			kb_remark("the broker keeps %s=%s; the backed-up broker had %s", then->name,
+				  now->value, kb_disarm(then->value));
 	}
 }
 
@@ -96,7 +96,8 @@ int kb_restore_plan_broker(struct kb_restoring *r)
 			       "set that config as 'kbroker backup list --backup ID' shows it, or accept this with '--without configs'",
 			       "%s", widening);
 	if (widening)
-		kb_warn("clients get more access than they had: %s", widening);
+		kb_warn_hint("set the configs as 'kbroker backup list --backup ID' shows them",
+			     "clients get more access than they had: %s", widening);
 	return KB_OK;
 }
 

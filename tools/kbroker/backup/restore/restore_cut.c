@@ -95,9 +95,9 @@ static int cut_partition(struct reading *in, struct cut *cut)
 				       in->saved->topic.name,
 				       in->index, kb_store_error());
 		cut->offset = run->first > from ? run->first : from;
-		kb_warn("%s partition %" PRId32 " ends early, at offset %" PRId64 ": %s", in->saved->topic.name,
-			in->index,
-			cut->offset, kb_store_error());
+		kb_warn_hint("another backup may have the remaining records",
+			     "%s partition %" PRId32 " ends early, at offset %" PRId64 ": %s",
+			     in->saved->topic.name, in->index, cut->offset, kb_store_error());
 		return KB_OK;
 	}
 	return ret < 0 ? kb_archive_refuse(ret) : KB_OK;

@@ -270,8 +270,10 @@ static int check_cut(const struct kb_restore_target *target)
 	for (p = 0; kb_saved_topic_compacted(saved) && p < saved->topic.partitions; p++)
 		if (target->ends[p] < saved->parts[p].end)
 			return kb_fail(EINVAL,
-				       "leave it out with --exclude, and restore it from an earlier backup with --backup",
-				       "--until cannot cut topic %s: it is compacted, so the values that its keys had then may be gone",
+				       "skip it with --exclude, "
+				       "and restore it from an earlier backup with --backup",
+				       "--until cannot cut topic %s: it is compacted, "
+				       "so the values that its keys had then may have been removed",
 				       saved->topic.name);
 	return KB_OK;
 }
@@ -301,11 +303,12 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 		return KB_REFUSED;
 	if (verdict < 0 || (!verdict && !kb_restore_same_configs(target, there)))
 		return kb_fail(EEXIST,
-			       "choose another name with --as or --prefix, leave it out with --exclude, or delete it",
+			       "choose another name with --as or --prefix, "
+			       "skip it with --exclude, or delete it",
 			       "topic %s exists", target->name);
 	if (target->beyond)
-		kb_warn("topic %s has grown beyond this backup, and stays so; to go back, delete it first, or use --as",
-			target->name);
+		kb_warn("topic %s has newer records than this backup, and keeps them; "
+			"to return to the backup, delete it first, or use --as", target->name);
 	target->state = KB_TARGET_THERE;
 	return kb_restore_check_options(r, target, there);
 }
@@ -317,21 +320,25 @@ static void name_what_lacks(struct kb_restoring *r)
 	size_t i;
 
 	if (lacks && (r->whole || (strstr(lacks, "coordinator") && !kb_restore_leaves_out("offsets"))))
-		kb_restore_lacks(r, "what its backup does: %s", lacks);
+		kb_restore_lacks(r, "what is missing from its backup: %s", lacks);
 	if (r->whole && *r->manifest.selection)
 		kb_remark("backup %s was made with %s", r->manifest.id, r->manifest.selection);
 	for (i = 0; i < r->count; i++) {
 		const struct kb_restore_target *target = &r->targets[i];
 
 		if (target->saved->lacks)
-			kb_restore_lacks(r, "what its backup does: %s", target->saved->lacks);
+			kb_restore_lacks(r, "what is missing from its backup: %s",
+					 target->saved->lacks);
 		if (r->until != KB_UNTIL_NONE)
 			kb_restore_check_cover(r, target);
 		if (target->state == KB_TARGET_NEW && !r->replicas && target->replicas &&
 		    target->replicas < target->saved->topic.replication_factor)
-			kb_warn("topic %s had %" PRId32 " replicas, and gets %" PRId32
-				", because too few brokers are running",
-				target->name, target->saved->topic.replication_factor, target->replicas);
+			kb_warn_hint("add nodes, "
+				     "then run 'kbroker cluster rebalance --replication-factor N'",
+				     "topic %s had %" PRId32 " replicas, "
+				     "and gets %" PRId32 ", because too few brokers are running",
+				     target->name, target->saved->topic.replication_factor,
+				     target->replicas);
 	}
 }
 

@@ -45,12 +45,14 @@ static int apply(struct kb_restoring *r, struct kb_job_change *change, const cha
 			err = -ENOBUFS;
 	/* Another run would not get past these errors. */
 	if (err == -ENOBUFS || err == -EOPNOTSUPP || err == -EINVAL)
-		kb_restore_lacks(r, "which jobs queue %s has %s in topic %s, so it %s: %s", group,
-				 verb, change->topic, harm, kb_job_change_cause(err));
+		kb_restore_lacks(r,
+				 "the list of jobs that queue %s has %s in topic %s, "
+				 "so the queue %s: %s", group, verb, change->topic, harm,
+				 kb_job_change_cause(err));
 	else if (err)
 		ret = kb_fail(-err, "run this again, or add '--without offsets'",
-			      "cannot restore which jobs queue %s has %s in topic %s: %s", group,
-			      verb, change->topic, kb_job_change_cause(err));
+			      "cannot restore the list of jobs that queue %s has %s in topic %s: "
+			      "%s", group, verb, change->topic, kb_job_change_cause(err));
 	free(group);
 	return ret;
 }
@@ -87,7 +89,7 @@ static int restore_topic(struct kb_restoring *r, const json_t *queues, size_t *a
 	if (ret == KB_OK && change.count)
 		ret = apply(r, &change, "finished", "repeats some");
 	if (ret == KB_OK && pauses.count)
-		ret = apply(r, &pauses, "put off", "runs some early");
+		ret = apply(r, &pauses, "postponed", "runs some early");
 	kb_groups_free(&groups);
 	free(change.ranges);
 	free(pauses.ranges);

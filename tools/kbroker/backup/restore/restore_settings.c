@@ -30,8 +30,10 @@ static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, j
 			json_array_append(missing, setting);
 			json_object_set(present, key, setting);
 		} else if (warn && !json_equal(there, setting)) {
-			kb_warn("the broker has another %s %s than the backup, and keeps it", kb_setting_type(kind),
-				key);
+			kb_warn_hint("to use the one from the backup, "
+				     "remove the broker's and restore again",
+				     "the broker keeps its %s %s, which differs from the backup",
+				     kb_setting_type(kind), key);
 		}
 		free(key);
 	}
@@ -145,10 +147,11 @@ static int check_id(const json_t *id, bool group)
 	int ret = KB_OK;
 
 	if (then && now && !kb_value_has_local_name(id, group))
-		ret = kb_fail(ENOENT, group ? "create it with groupadd, under any number" :
-			      "create it with useradd, under any number",
-			      "this machine has no %s %s, and its number would give its access to %s",
-			      group ? "group" : "user", kb_disarm(then), kb_disarm(now));
+		ret = kb_fail(ENOENT, group ? "create it with groupadd, with any numeric id" :
+			      "create it with useradd, with any numeric id",
+			      "this machine has no %s %s, "
+			      "and restoring its numeric id would give its access to %s", group ?
+			      "group" : "user", kb_disarm(then), kb_disarm(now));
 	json_decref(here);
 	free(then);
 	free(now);

@@ -49,7 +49,7 @@ static bool is_given(const char *option, const char *name)
 int kb_restore_check_tier_options(void)
 {
 	if (is_given("config", KB_CONFIG_TIER_ID))
-		return kb_usage("--config: the command chooses " KB_CONFIG_TIER_ID " by itself");
+		return kb_usage("--config: the command sets " KB_CONFIG_TIER_ID " automatically");
 	return KB_OK;
 }
 
@@ -129,7 +129,7 @@ static int check_tier(struct kb_restoring *r, const char *id, int32_t *partition
 	kb_topic_file_free(&file);
 	if (!err || kb_run_is_lost(store, err))
 		err = kb_tombstone_read(store, id, &stone);
-	*why = err == -ENOKEY || err == -EKEYREJECTED ? "its tier has another key" :
+	*why = err == -ENOKEY || err == -EKEYREJECTED ? "its tier has a different key" :
 	       kb_restore_tier_user(r, id) ? "another topic uses its tier" :
 	       !err && stone.freeing ? "its tier is being deleted" : NULL;
 	return err && !*why && !kb_run_is_lost(store, err) ? kb_archive_refuse(err) : KB_OK;
@@ -155,7 +155,7 @@ static int check_partitions(struct kb_restoring *r, const struct kb_saved_topic 
 		else if (compare_ends(r, saved, &folder, index, &same))
 			return KB_REFUSED;
 		else if (!same)
-			*why = "its tier has other records than the backup";
+			*why = "its tier's records differ from the backup";
 	}
 	return KB_OK;
 }
@@ -173,7 +173,7 @@ static int check_objects(struct kb_restoring *r, const struct kb_saved_topic *sa
 		if (err || index->count)
 			return err ? kb_archive_refuse(err) : KB_OK;
 	}
-	*why = "its tier is not in this place";
+	*why = "its tier is not in this destination";
 	return KB_OK;
 }
 
@@ -254,7 +254,7 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 		return KB_OK;
 	strcpy(id, known);
 	if (!kb_is_tier_place(r->archive.store, location))
-		why = "the broker's remote storage is in another place";
+		why = "the broker's remote storage is in another location";
 	else if (check_tier(r, id, &count, &why) || check_partitions(r, target->saved, id, &why) ||
 		 (!why && !count && check_objects(r, target->saved, id, &why)))
 		return KB_REFUSED;
@@ -262,15 +262,16 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 		kb_remark("all records of topic %s are downloaded, because %s", target->name, why);
 		return KB_OK;
 	}
-	kb_remark("topic %s is attached to its tier, which can reach beyond the backup",
+	kb_remark("topic %s is attached to its tier, which may have newer records than the backup",
 		  target->name);
 	return add_partitions(r, target, id, count) ?: kb_restore_take_tier(r, target, id);
 }
 
 static void plan_untiered(struct kb_restore_target *target)
 {
-	kb_warn("topic %s keeps all its records on the disk, because the broker has no %s",
-		target->name, KB_CONFIG_TIER_LOCATION);
+	kb_warn_hint("set that config, and then the topic's remote.storage.enable",
+		     "topic %s keeps all its records on the disk, because the broker has no %s",
+		     target->name, KB_CONFIG_TIER_LOCATION);
 	kb_config_list_put(&target->configs, KB_CONFIG_TIER_ENABLE, "false", true);
 }
 
@@ -298,7 +299,7 @@ int kb_restore_plan_tiers(struct kb_restoring *r)
 	}
 	if (ret == KB_OK && any && location && then && !strcmp(location, then) &&
 	    strcmp(r->manifest.origin, r->broker_info.origin))
-		kb_remark("only its owner saves and deletes records in %s; %s", location,
+		kb_remark("only the owner uploads and deletes records in %s; %s", location,
 			  "once the old broker is gone, run 'kbroker tier own'");
 	return ret;
 }
@@ -355,7 +356,7 @@ static int await_topic(struct kb_restoring *r, struct kb_restore_target *target)
 	topic = kb_catalog_find(&catalog, target->name);
 	if (ret == KB_OK && !topic)
 		ret = kb_fail(ENOENT, "run the same command again to continue",
-			      "topic %s is not known here", target->name);
+			      "topic %s is not known to this broker", target->name);
 	for (p = 0; p < target->saved->topic.partitions && ret == KB_OK; p++)
 		if (target->attaches[p])
 			ret = await_partition(r, target, topic, p);

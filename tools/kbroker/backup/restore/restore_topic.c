@@ -82,8 +82,10 @@ static void choose_guard(struct kb_restoring *r, struct kb_restore_target *targe
 		kb_nl_call(&r->nl, kb_request(&r->nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP),
 			   take_level, &level);
 	if (level < needed) {
-		kb_warn("topic %s loses its dead.letter.source, which needs cluster level %u",
-			target->name, needed);
+		kb_warn_hint("run 'kbroker cluster upgrade', "
+			     "then set the config with 'kbroker topic alter'",
+			     "topic %s loses its dead.letter.source, which needs cluster level %u",
+			     target->name, needed);
 		return;
 	}
 	for (i = 0; i < r->count; i++)
@@ -156,7 +158,8 @@ int kb_restore_check_options(const struct kb_restoring *r, const struct kb_resto
 	size_t o, i;
 
 	if (r->replicas && r->replicas != there->replication_factor)
-		ret = kb_fail(EEXIST, hint, "topic %s is restored already, so --replication-factor has no effect",
+		ret = kb_fail(EEXIST, hint,
+			      "topic %s is already restored, so --replication-factor has no effect",
 			      target->name);
 	for (o = 0; o < ARRAY_SIZE(options); o++) {
 		for (i = 0; (text = kb_opt_nth(options[o], i)); i++) {
@@ -165,8 +168,10 @@ int kb_restore_check_options(const struct kb_restoring *r, const struct kb_resto
 			const struct kb_config *has = kb_config_list_find(&there->configs, name);
 
 			if (has && (wanted->value ? !same_value(wanted->value, has->value) : !has->is_default))
-				ret = kb_fail(EEXIST, hint, "topic %s is restored already, so '--%s %s' has no effect",
-					      target->name, options[o], text);
+				ret = kb_fail(EEXIST, hint,
+					      "topic %s is already restored, "
+					      "so '--%s %s' has no effect", target->name,
+					      options[o], text);
 			free(name);
 		}
 	}
@@ -202,12 +207,16 @@ static int check_deleted(const struct kb_restore_target *target)
 		offsets += target->ends[p] - target->saved->parts[p].start;
 	if (target->deleted > offsets / 2 && !kb_opt_has("let-expire"))
 		return kb_fail(ENODATA,
-			       "delete it, and restore it with '--config retention.ms=-1'; --let-expire accepts it as it is",
-			       "topic %s was restored, but has deleted %" PRId64 " of the backup's %" PRId64
-			       " offsets since", target->name, target->deleted, offsets);
+			       "delete it, and restore it with '--config retention.ms=-1'; "
+			       "--let-expire accepts it as it is",
+			       "topic %s was restored, but %" PRId64 " of the backup's %" PRId64 " "
+			       "offsets have since been deleted", target->name, target->deleted,
+			       offsets);
 	if (target->deleted)
-		kb_warn("topic %s has deleted %" PRId64 " of the backup's offsets since it was restored", target->name,
-			target->deleted);
+		kb_warn_hint("if you need them, "
+			     "restore the topic with --as and '--config retention.ms=-1'",
+			     "topic %s has deleted %" PRId64 " of the backup's offsets since "
+			     "it was restored", target->name, target->deleted);
 	return KB_OK;
 }
 
@@ -219,8 +228,9 @@ static void warn_of_size(const struct kb_restore_target *target)
 
 	if (kb_topic_mirror_source(&target->saved->topic) && !(source && source->value && *source->value) &&
 	    limit && limit->value && !strcmp(limit->value, "-1"))
-		kb_warn("topic %s has no size limit: it was a mirror, so the backup lacks its source's retention.bytes",
-			target->name);
+		kb_warn_hint("if the source had a limit, set it with 'kbroker topic alter'",
+			     "topic %s has no size limit: it was a mirror, "
+			     "so the backup lacks its source's retention.bytes", target->name);
 }
 
 /* Does @group get a position after the first record of partition @p? */
@@ -299,9 +309,11 @@ int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_res
 		most = target->records;
 	if (least > target->records / 2 && !kb_opt_has("let-expire"))
 		return kb_fail(ETIME,
-			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them; --let-expire accepts it",
-			       "retention would delete up to %" PRId64 " of the %" PRId64
-			       " records of topic %s at once", most, target->records, target->name);
+			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them; "
+			       "--let-expire accepts it",
+			       "retention would immediately delete up to %" PRId64 " of "
+			       "the %" PRId64 " records of topic %s", most, target->records,
+			       target->name);
 	if (most)
 		kb_warn("retention will delete up to %" PRId64 " of the %" PRId64
 			" records of topic %s once it is restored; '--config retention.ms=-1 --config retention.bytes=-1' keeps them",
@@ -394,7 +406,8 @@ int kb_restore_finish(struct kb_restoring *r, struct kb_restore_target *target)
 	if (ret == KB_OK)
 		target->state = KB_TARGET_RESTORED;
 	if (ret == KB_OK && kb_topic_mirror_source(&change))
-		kb_remark("topic %s is a mirror, as it was; 'kbroker mirror promote' makes it writable", target->name);
+		kb_remark("topic %s is restored as a mirror; "
+			  "'kbroker mirror promote' makes it writable", target->name);
 	kb_config_list_free(&defaults);
 	kb_config_list_free(&change.configs);
 	return ret;

@@ -29,5 +29,5 @@ int kb_check_lasting(const char *place)
 		return KB_OK;
 	return kb_fail(EINVAL,
 		       "start it with --share DIR ('make serve': SHARE=DIR), and use DIR",
-		       "%s is in the memory of kbroker-serve, and is lost when that stops", place);
+		       "%s is in the memory of kbroker-serve, and is lost when it stops", place);
 }

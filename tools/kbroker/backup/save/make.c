@@ -124,9 +124,10 @@ static void take_finished(struct kb_nl *nl, struct kb_manifest *manifest)
 		if (!err)
 			continue;
 		key = kb_setting_key(KB_SETTING_QUEUE, queue);
-		kb_saving_lacks(&manifest->lacks, "which jobs are finished or put off in the queue %s%s: %s", key,
-				err == -E2BIG ? "" : " and the following ones",
-				err == -E2BIG ? "not all ranges fit" : kb_nl_reason(nl, err, reason));
+		kb_saving_lacks(&manifest->lacks,
+				"the list of finished and postponed jobs of queue %s%s: %s", key,
+				err == -E2BIG ? "" : " and the following ones", err == -E2BIG ?
+				"not all ranges fit" : kb_nl_reason(nl, err, reason));
 		free(key);
 		if (err != -E2BIG)
 			break;
@@ -151,7 +152,7 @@ static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 		/* One try can outlast the deadline, while it waits for a new coordinator. */
 	} while (!whole && needed && (!tries++ || kb_mono_ms() < deadline) && !kb_poll(NULL, 0, 1000));
 	json_object_foreach(unusable, key, none)
-		kb_saving_lacks(&manifest->lacks, "the setting %s, which is too large for it", key);
+		kb_saving_lacks(&manifest->lacks, "the setting %s, which is too large", key);
 	json_decref(unusable);
 	if (ret != KB_OK)
 		return ret;
@@ -159,9 +160,12 @@ static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 	saving->lacks_offsets = !whole && needed;
 	if (saving->lacks_offsets)
 		kb_saving_lacks(&manifest->lacks,
-				"the present offsets of groups that have no coordinator; '--exclude __consumer_offsets' leaves them out");
+				"the current offsets of groups that have no coordinator; "
+				"'--exclude __consumer_offsets' leaves them out");
 	else if (!whole)
-		kb_warn("the backup lacks the offsets of groups that have no coordinator");
+		kb_warn_hint("repair the cluster (see 'kbroker cluster status'), "
+			     "and make another backup",
+			     "the backup lacks the offsets of groups that have no coordinator");
 	if (!manifest->secrets && !kb_opt_has("secrets") && json_array_size(manifest->settings[KB_SETTING_USER]))
 		kb_remark("the backup has the users without their passwords; '--secrets yes' saves the hashes, too");
 	return KB_OK;
@@ -288,7 +292,7 @@ static void warn_of_deleted(const struct kb_manifest *old, const struct kb_manif
 		if (!now || memcmp(now->topic.id, topic->id, sizeof(topic->id)))
 			kb_warn("held topic %s was deleted, with any records since backup %s; %s",
 				topic->name, old->id,
-				"'kbroker topic undelete TOPIC --as NAME' may bring them back");
+				"'kbroker topic undelete TOPIC --as NAME' may restore them");
 	}
 }
 
@@ -306,7 +310,10 @@ static int find_previous(struct kb_saving *saving, size_t i, bool again)
 		err = kb_archive_read(&saving->archive, i, true, &old);
 		if (err == -EPROTONOSUPPORT || kb_run_is_lost(saving->archive.store, err)) {
 			if (!again)
-				kb_warn("%s; this backup does not rely on it", kb_store_error());
+				kb_warn_hint("if that backup is corrupt, "
+					     "remove it with 'kbroker backup prune --backup ID'",
+					     "%s; this backup does not rely on it",
+					     kb_store_error());
 			continue;
 		}
 		if (err)
@@ -347,8 +354,10 @@ static int survey_objects(struct kb_saving *saving)
 	for (i = 0; i < saving->inventory.count; i++)
 		archived += saving->inventory.list[i].archived;
 	if (archived)
-		kb_warn("the bucket has archived objects, which a restore cannot read: %zu",
-			archived);
+		kb_warn_hint("remove the lifecycle rule that archives them, "
+			     "and make a backup with --full",
+			     "the bucket has archived objects, which a restore cannot read: %zu",
+			     archived);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -436,8 +445,8 @@ static int print_result(const struct kb_manifest *manifest)
 		       kb_human_bytes(bytes, size), kb_human_bytes(manifest->added, added));
 	}
 	if (kb_manifest_is_partial(manifest) && !kb_opt_has("accept-partial"))
-		return kb_fail(ENODATA, "'kbroker top' shows the causes; --exclude leaves a topic out",
-			       "backup %s is partial: it has all but what is named above", manifest->id);
+		return kb_fail(ENODATA, "'kbroker top' shows the causes; --exclude skips a topic",
+			       "backup %s is partial: it lacks what is listed above", manifest->id);
 	return kb_out_check();
 }
 
@@ -493,8 +502,10 @@ static void warn_of_disk(const struct kb_archive *archive, const struct kb_broke
 
 	if (!archive->count && !archive->store->remote && !stat(archive->store->location, &place) &&
 	    !stat(broker_info->dir, &logs) && place.st_dev == logs.st_dev)
-		kb_warn("%s is on the same file system as the broker's logs; is its own disk mounted?",
-			archive->store->location);
+		kb_warn_hint("if not, mount the disk and remove this backup; "
+			     "it would be lost with the logs, and can fill their disk",
+			     "%s is on the same file system as the broker's logs; "
+			     "is its own disk mounted?", archive->store->location);
 }
 
 static int read_options(struct kb_choice *choice, int *jobs)

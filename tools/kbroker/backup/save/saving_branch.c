@@ -180,8 +180,10 @@ int kb_saving_choose_branch(struct kb_saving *saving, size_t *usable)
 		return kb_archive_refuse(s.err);
 	if (tip == NONE && newest != NONE) {
 		saving->manifest.branch = atoll(saving->manifest.id);
-		kb_warn("the broker lacks records of backup %s, so this one begins a new branch",
-			archive->ids[newest]);
+		kb_warn_hint("if this broker is a copy, give it its own destination; "
+			     "see BRANCHES in kbroker-backup(8)",
+			     "the broker lacks records of backup %s, "
+			     "so this one begins a new branch", archive->ids[newest]);
 	}
 	return KB_OK;
 }

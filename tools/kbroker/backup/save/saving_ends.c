@@ -270,8 +270,10 @@ static void take_cut_partition(const struct kb_nl_msg *msg, void *arg)
 	if (p < (uint32_t)work->previous.topic.partitions && work->previous.parts[p].end > saved->parts[p].end)
 		work->errors[p] = -EBADMSG;
 	else
-		kb_saving_lacks(&saved->lacks, "%s partition %" PRIu32 " from offset %" PRId64
-				" on: its log has a damaged batch", saved->topic.name, p, saved->parts[p].end);
+		kb_saving_lacks(&saved->lacks,
+				"%s partition %" PRIu32 " from offset %" PRId64 " on: "
+				"its log has a corrupt batch", saved->topic.name, p,
+				saved->parts[p].end);
 }
 
 /* @settle_by: 0 in the first pass */

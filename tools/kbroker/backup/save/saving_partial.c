@@ -23,7 +23,8 @@ void kb_saving_lacks(char **lacks, const char *fmt, ...)
 
 static const char *cause(int err)
 {
-	return err == -EBADMSG ? "its log has a damaged batch" : err == -EHOSTDOWN ? "it has no leader" :
+	return err == -EBADMSG ? "its log has a corrupt batch" :
+	       err == -EHOSTDOWN ? "it has no leader" :
 	       err == -EIO ? "it is offline, or its disk has failed" :
 	       err == -ETIMEDOUT ? "its leader does not answer, or has lost records" : kb_errno_cause(err);
 }

@@ -263,13 +263,14 @@ static int decrypt(struct crypt_store *s, const char *key, const struct binding 
 	if ((begins(key, KB_KEY_MANIFESTS) && len >= strlen(KB_MANIFEST_MAGIC) &&
 	     begins((const char *)header, KB_MANIFEST_MAGIC)) ||
 	    (begins(key, KB_KEY_TIER) && !has_segments(key) && len && header->magic[0] == '{'))
-		return kb_store_fail(-ENOKEY, "%s/%s is not encrypted, so it is refused with a key", place, key);
+		return kb_store_fail(-ENOKEY, "%s/%s is not encrypted, although a key was given",
+				     place, key);
 	if ((begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_TIER)) && marked &&
 	    memcmp(header->key_id, s->key_id, sizeof(header->key_id)))
 		return kb_store_fail(-EKEYREJECTED,
 				     "the key in %s is wrong: %s/%s is encrypted with another one",
 				     s->path, place, key);
-	return kb_store_fail(-EBADMSG, "%s/%s is damaged, or somebody has changed it", place, key);
+	return kb_store_fail(-EBADMSG, "%s/%s is corrupt, or was modified", place, key);
 }
 
 static int crypt_get(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len)
@@ -338,7 +339,7 @@ static int crypt_get_range(struct kb_store *store, const char *key, uint64_t off
 	sealed = borrow(s, key, n);
 	err = s->inner->ops->get_range(s->inner, key, from, n, sealed, &whole);
 	if (!err && whole != expected)
-		err = kb_store_fail(-ERANGE, "%s/%s has another size", store->location, key);
+		err = kb_store_fail(-ERANGE, "%s/%s has an unexpected size", store->location, key);
 	err = err ?: open_range(s, key, sealed, *size, offset, offset + len, buf);
 	give_back(s, key, n, sealed);
 	*size = plain_size(key, whole);
@@ -451,7 +452,8 @@ static int read_key(struct crypt_store *s)
 	explicit_bzero(text, sizeof(text));
 	explicit_bzero(key, sizeof(key));
 	if (!valid)
-		return kb_fail(EINVAL, HINT_KEY, "%s has no key: that is 32 random bytes in base64 or hexadecimal",
+		return kb_fail(EINVAL, HINT_KEY,
+			       "%s has no key: a key is 32 random bytes in base64 or hexadecimal",
 			       s->path);
 	if (S_ISREG(st.st_mode) && st.st_mode & 0004)
 		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'",

@@ -377,11 +377,12 @@ int kb_store_open_dir(const char *path, bool create, struct kb_store **store)
 	size_t len;
 
 	if (err)
-		return kb_fail(err, err == -ENOENT ? "mount or create the directory above it" : NULL,
+		return kb_fail(err, err == -ENOENT ? "mount or create its parent directory" : NULL,
 			       "cannot create %s: %s", path, strerror(-err));
 	fd = open(path, OPEN_DIR);
 	if (fd < 0)
-		return kb_fail(errno, errno == EACCES ? "backups are only for their owner; run it as root" :
+		return kb_fail(errno, errno == EACCES ?
+			       "only their owner can access backups; run the command as root" :
 			       errno == ENOENT ? "check that its disk is mounted" : NULL,
 			       "cannot open the directory %s: %s", path, strerror(errno));
 	for (len = strlen(path); len > 1 && path[len - 1] == '/'; len--)

@@ -101,7 +101,9 @@ static int fail_clock(const struct kb_s3_config *conf, int64_t ahead_s)
 	char span[24];
 
 	if (!ahead_s)
-		return kb_store_fail(-ETIME, "%s refuses the time of this machine; set its clock", conf->endpoint);
+		return kb_store_fail(-ETIME,
+				     "%s rejects this machine's time; set this machine's clock",
+				     conf->endpoint);
 	return kb_store_fail(-ETIME, "the clock of this machine is %s %s that of %s; set the one that is wrong",
 			     kb_human_span(llabs(ahead_s) * 1000, span), ahead_s > 0 ? "ahead of" : "behind",
 			     conf->endpoint);
@@ -149,10 +151,11 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 	if (c->refusal == KEY_INVALID && key->issued)
 		return kb_store_fail(-EACCES, "%s refuses the key from %s (%s); %s", conf->endpoint,
 				     key->origin, e->code,
-				     "check that its issuer serves this server");
+				     "check that its issuer is the right one for this server");
 	if (CODE_IS(e, "InvalidAccessKeyId"))
-		return kb_store_fail(-EACCES, "%s does not know the access_key_id in %s; check it, and endpoint_url",
-				     conf->endpoint, key->origin);
+		return kb_store_fail(-EACCES,
+				     "%s does not recognize the access_key_id in %s; check it, "
+				     "and endpoint_url", conf->endpoint, key->origin);
 	if (CODE_IS(e, "SignatureDoesNotMatch"))
 		return kb_store_fail(-EACCES, "%s refuses the signature; check the secret_access_key in %s",
 				     conf->endpoint, key->origin);
@@ -190,7 +193,7 @@ static int check_range(struct call *c)
 	} else if (sscanf(r->range, "bytes %" SCNu64 "-%" SCNu64 "/%" SCNu64, &first, &last,
 			  &size) != 3 || first != c->request.offset ||
 		   last + 1 != (size < end ? size : end) || r->len != last + 1 - first) {
-		return kb_store_fail(-EPROTO, "%s has sent other bytes than the requested ones",
+		return kb_store_fail(-EPROTO, "%s sent a different byte range than was requested",
 				     c->s3->conf.endpoint);
 	}
 	c->size = size;

@@ -197,9 +197,13 @@ static void take_line(void *arg, const struct kb_ini_line *line)
 		return;
 	meant = kb_guess(line->name, known, count);
 	if (meant)
-		kb_warn("line %u of %s is ignored: its name resembles %s", line->number, r->path, meant);
+		kb_warn_hint("correct the name, or remove the line",
+			     "line %u of %s is ignored: its name resembles %s", line->number,
+			     r->path, meant);
 	else
-		kb_warn("line %u of %s is ignored: kbroker has no such setting", line->number, r->path);
+		kb_warn_hint("correct the name, or remove the line",
+			     "line %u of %s is ignored: kbroker has no such setting", line->number,
+			     r->path);
 }
 
 static int parse(struct reading *r, const char *text, size_t len)
@@ -213,7 +217,7 @@ static int parse(struct reading *r, const char *text, size_t len)
 	explicit_bzero(copy, len);
 	free(copy);
 	if (!why && r->check && r->empty_endpoint)
-		return kb_fail(EINVAL, "name the server, or remove the line to use Amazon's",
+		return kb_fail(EINVAL, "specify the server, or remove the line to use Amazon's",
 			       "%s, line %u: the endpoint is empty", r->path, r->empty_endpoint);
 	return why ? kb_fail(EINVAL, NULL, "%s, line %u: %s", r->path, line, why) : KB_OK;
 }
@@ -317,11 +321,13 @@ static int read_file(struct search *s, const char *path, bool own)
 	int ret = KB_OK;
 
 	if (len > FILE_BYTES_MAX)
-		ret = kb_fail(EFBIG, NULL, "%s has more than 1 MiB: it is not a file with the settings of S3", path);
+		ret = kb_fail(EFBIG, NULL,
+			      "%s is larger than 1 MiB, so it is not an S3 configuration file",
+			      path);
 	else if (len >= 0)
 		ret = read_text(s, text, kt_text_decode(text, (size_t)len, 2 * FILE_BYTES_MAX), own, &r);
 	else if (len == -EXDEV)
-		ret = kb_fail(EPERM, "name the file itself, or copy it",
+		ret = kb_fail(EPERM, "specify the file itself, or copy it",
 			      "%s leads out of a shared directory, by a link that %s", path,
 			      "the broker can change");
 	else if (own || (len != -ENOENT && len != -ENOTDIR && len != -EACCES))
@@ -400,18 +406,21 @@ static int read_url(const char *url, struct kb_s3_config *conf)
 		return kb_usage("a URL cannot have credentials, since all users can read it; use --s3-config");
 	conf->bucket = kb_asprintf("%.*s", (int)len, rest);
 	if (strchr(conf->bucket, ':'))
-		return kb_usage("the URL of S3 is s3://BUCKET/PREFIX; the server belongs in endpoint_url of --s3-config");
+		return kb_usage("an S3 URL has the form s3://BUCKET/PREFIX; "
+				"the server belongs in endpoint_url of --s3-config");
 	if (!len || len > 255 || !consists_of(conf->bucket, NAME_CHARACTERS) || conf->bucket[0] == '.')
-		return kb_usage("the URL of S3 is s3://BUCKET/PREFIX; a bucket's name has letters, digits, '.' and '-'");
+		return kb_usage("an S3 URL has the form s3://BUCKET/PREFIX; "
+				"a bucket's name has letters, digits, '.' and '-'");
 	if (strlen(rest + len) > PREFIX_BYTES_MAX || !consists_of(rest + len, KB_S3_KEY_CHARACTERS))
-		return kb_usage("the prefix in the URL of S3 can have %d letters, digits, '.', '_', '-' and '/'",
-				PREFIX_BYTES_MAX);
+		return kb_usage("the prefix in an S3 URL can have up to %d letters, digits, '.', "
+				"'_', '-' and '/'", PREFIX_BYTES_MAX);
 	path = kb_strdup(rest + len);
 	conf->prefix = kb_alloc(strlen(path) + 2);
 	to = conf->prefix;
 	for (part = strtok_r(path, "/", &next); part && ret == KB_OK; part = strtok_r(NULL, "/", &next)) {
 		if (!strcmp(part, ".") || !strcmp(part, ".."))
-			ret = kb_usage("the prefix in the URL of S3 cannot have '.' or '..' between slashes");
+			ret = kb_usage("the prefix in an S3 URL cannot have '.' or '..' "
+				       "between slashes");
 		to += sprintf(to, "%s/", part);
 	}
 	free(path);
@@ -514,8 +523,10 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf, bool
 		conf->url = kb_asprintf("%s://%s/%s", scheme, s.rest, conf->bucket);
 	conf->loopback = s.loopback;
 	if (!quiet && !s.tls && !s.loopback && !is_on_host(&s))
-		kb_warn("%s does not use TLS: others on the network can read and change the records",
-			conf->endpoint);
+		kb_warn_hint("use https:// in endpoint_url, and ca_bundle for a private CA",
+			     "%s does not use TLS: "
+			     "others on the network can read and change the records",
+			     conf->endpoint);
 	return KB_OK;
 }
 
@@ -524,8 +535,9 @@ static void check_sts(const char *url)
 	struct kb_s3_server s;
 
 	if (kb_s3_endpoint_parse(url, &s) && !s.tls && !s.loopback && !is_on_host(&s))
-		kb_warn("%s does not use TLS: others on the network can read the token and the key",
-			url);
+		kb_warn_hint("use https:// in endpoint_url_sts",
+			     "%s does not use TLS: "
+			     "others on the network can read the token and the key", url);
 }
 
 unsigned int kb_s3_attempts_default = 10;
@@ -539,8 +551,9 @@ static int take_values(struct values *v, struct kb_s3_config *conf, bool quiet)
 	ret = kb_s3_source_take(v, conf);
 	if (ret == KB_OK && !quiet && conf->source.kind == KB_S3_KEY && role != KEY_ID &&
 	    v->own[role])
-		kb_warn("%s in %s is ignored, because there is an access key in %s",
-			kb_s3_setting_name(role), v->origin[role], conf->source.place);
+		kb_warn_hint("remove the key to use this setting, or remove the setting",
+			     "%s in %s is ignored, because there is an access key in %s",
+			     kb_s3_setting_name(role), v->origin[role], conf->source.place);
 	if (ret == KB_OK && !quiet && conf->source.kind == KB_S3_IDENTITY)
 		check_sts(conf->source.url);
 	if (ret == KB_OK && (!conf->region[0] || strlen(conf->region) > 32 ||
@@ -599,7 +612,8 @@ int kb_s3_config_read_again(const struct kb_s3_config *first, struct kb_s3_confi
 		return kb_fail(EINVAL, hint, "the credentials are now in %s, and no longer in %s",
 			       conf->source.place, first->source.place);
 	if (ret == KB_OK && (strcmp(conf->url, first->url) || strcmp(conf->region, first->region)))
-		return kb_fail(EINVAL, hint, "the settings of S3 name another server or region");
+		return kb_fail(EINVAL, hint,
+			       "the S3 settings specify a different server or region");
 	return ret;
 }
 

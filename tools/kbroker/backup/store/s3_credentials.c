@@ -99,7 +99,9 @@ static bool is_valid(const struct kb_s3_key *key)
 
 static void warn_kept(const char *cause)
 {
-	kb_warn("the former key for S3 stays in use: %s", cause);
+	kb_warn_hint("fix the cause before that key expires or is revoked; "
+		     "the command keeps retrying",
+		     "the previous S3 key remains in use: %s", cause);
 }
 
 /* ---- the thread ---- */
@@ -154,7 +156,7 @@ static int obtain(struct kb_s3_credentials *c, struct kb_s3_key *key)
 	key->origin = kb_strdup(c->source.key.origin);
 	key->issued = true;
 	if (!err && !is_valid(key))
-		err = kb_store_fail(-EKEYEXPIRED, "the key has expired already; %s",
+		err = kb_store_fail(-EKEYEXPIRED, "the key has already expired; %s",
 				    "check the issuer, and the clock of this machine");
 	return err ? kb_store_fail(err, "there is no key from %s: %s", key->origin,
 				   kb_store_error()) : 0;

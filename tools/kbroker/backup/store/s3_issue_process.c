@@ -71,15 +71,16 @@ static int judge(const struct kb_s3_issue *issue, bool ended, int status, struct
 		return kb_store_fail(-EPROTO, "the program prints more than 64 KiB");
 	if (!ended)
 		return kb_store_fail(-ETIMEDOUT, "the program has not ended within %u s; %s",
-				     issue->conf->stall_s, "stall_seconds gives it longer");
+				     issue->conf->stall_s,
+				     "increase stall_seconds to allow more time");
 	if (WIFSIGNALED(status))
-		return kb_store_fail(-EIO, "signal %d has ended the program", WTERMSIG(status));
+		return kb_store_fail(-EIO, "the program was killed by signal %d", WTERMSIG(status));
 	if (WEXITSTATUS(status) == NOT_FOUND)
 		return kb_store_fail(-ENOKEY, "the program was not found; give its full path");
 	if (WEXITSTATUS(status) == CANNOT_RUN)
 		return kb_store_fail(-ENOKEY, "the program cannot be run; check its permissions");
 	if (WEXITSTATUS(status))
-		return kb_store_fail(-ENOKEY, "the program has ended with status %d; %s",
+		return kb_store_fail(-ENOKEY, "the program exited with status %d; %s",
 				     WEXITSTATUS(status), "run it by hand to see its messages");
 	why = kb_s3_key_of_process(issue->output, issue->len, key);
 	return why ? kb_store_fail(-EPROTO, "the program's output cannot be used: %s", why) : 0;

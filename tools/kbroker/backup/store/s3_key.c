@@ -65,7 +65,7 @@ static const char *complete(struct kb_s3_key *key, const char *expiration)
 		return "it lacks AccessKeyId or SecretAccessKey";
 	if (!kb_s3_fits_header(key->id, false) || !kb_s3_fits_header(key->secret, true) ||
 	    !kb_s3_fits_header(key->token, false))
-		return "the key is too long, or has a blank or a character beyond ASCII";
+		return "the key is too long, or contains a space or a non-ASCII character";
 	key->expires_ms = expiration ? kb_s3_time_parse(expiration) : 0;
 	if (expiration && key->expires_ms <= 0)
 		return "its Expiration is not a time like 2030-01-31T12:00:00Z";

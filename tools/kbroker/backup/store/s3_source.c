@@ -14,7 +14,7 @@
 #define EKS_HOST	"169.254.170.23"
 #define EKS_HOST_V6	"fd00:ec2::23"
 
-#define KEY_RULE	"is too long, or has a blank or a character beyond ASCII"
+#define KEY_RULE	"is too long, or contains a space or a non-ASCII character"
 #define HOST_RULE	"must begin with https://, or with http:// and this machine or the " \
 			"address of the agent of ECS or EKS"
 #define ROLE_RULE	"needs a web_identity_token_file; credential_process can supply the " \

@@ -43,7 +43,7 @@ struct kb_s3_server {
 
 #define KB_S3_HINT_CREDENTIALS \
 	"put access_key_id and secret_access_key, a role or credential_process into a file, " \
-	"and name it with --s3-config; see 'man kbroker-backup'"
+	"and pass it with --s3-config; see 'man kbroker-backup'"
 #define KB_S3_ENDPOINT_RULE \
 	"must have the form https://HOST or https://HOST:PORT, without credentials"
 

@@ -232,7 +232,7 @@ static bool next_object(struct page *p)
 		else if (!strcmp(name, "/NextContinuationToken") && p->token)
 			strcpy(p->token, x->text);
 		else if (!strcmp(name, "/CommonPrefixes/Prefix"))
-			return fail(x, "it has folders in place of their objects");
+			return fail(x, "it lists folders instead of their objects");
 		else if (!strcmp(name, "/Contents"))
 			return (p->key[0] && p->size >= 0 && p->about.modified_ms >= 0) ||
 			       fail(x, "an object lacks its key, its size or its time");
