@@ -31,6 +31,7 @@
  * Ownership is not a lock. A broker acts on its last answer for as long as valid_ms allows, so a
  * former owner can still write for that long after a takeover.
  */
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -61,42 +62,25 @@ static const int64_t valid_ms[] = {
 	[KB_TIER_TO_LOOK] = RENEW_MS, [KB_TIER_TO_WRITE] = RENEW_MS, [KB_TIER_TO_DELETE] = 5000,
 };
 
-/**
- * struct kb_tier_owner - the last answer
- * @mutex: guards the rest, also during requests
- * @store: the place
- * @passive: write nothing, and log nothing
- * @nl: connection to the module
- * @broker: the broker as of @looked_ms
- * @looked_ms: when the module was asked
- * @verified_ms: when the store was asked
- * @renewed_ms: when the marks were renewed
- * @kept_ms: when that was last tried without the controller
- * @watch_ms: since when the store has shown the mark @watched without a failure, or NEVER
- * @watched: the store's mark when the watch began
- * @has_watched: a watch has ended well, which a full disk or a command cannot record in the mark
- * @result: the result of the last verify()
- * @cause: the message for @result, unless that is 1
- * @term: the origin and the token of the owner's file, if @result is 1
- * @denied: the log says that the broker is not the owner
- */
+/* The last answer, and what it was based on. All times are those of boot_ms(), or NEVER. */
 struct kb_tier_owner {
-	pthread_mutex_t mutex;
+	pthread_mutex_t mutex;		/* guards the rest, and is held during requests */
 	struct kb_store *store;
-	bool passive;
+	bool passive;			/* for a command, which writes and logs nothing */
 	struct kb_nl nl;
 	struct kb_broker_view broker;
-	int64_t looked_ms;
-	int64_t verified_ms;
-	int64_t renewed_ms;
-	int64_t kept_ms;
-	int64_t watch_ms;
-	struct kb_mark watched;
+	int64_t looked_ms;		/* when @broker was read from the module */
+	int64_t verified_ms;		/* when verify() last asked the store */
+	int64_t renewed_ms;		/* when verify() last renewed the marks */
+	int64_t kept_ms;		/* when keep_mark() last tried, without a controller */
+	int64_t watch_ms;		/* since when each request has returned @watched */
+	struct kb_mark watched;		/* the store's mark when the watch began */
+	/* A watch saw no original. A command, or a node with a full disk, cannot store that. */
 	bool has_watched;
-	int result;
-	char cause[CAUSE_SIZE];
-	char term[KB_TIER_TERM_SIZE];
-	bool denied;
+	int result;			/* returned by the last verify() */
+	char cause[CAUSE_SIZE];		/* the message for @result, unless that is 1 */
+	char term[KB_TIER_TERM_SIZE];	/* the owner's origin and token, if @result is 1 */
+	bool denied;			/* the log says that the broker is not the owner */
 };
 
 int kb_owner_file_read(struct kb_store *store, struct kb_owner_file *file)
@@ -227,7 +211,7 @@ static int take_first_token(struct kb_tier_owner *owner)
 	return 1;
 }
 
-/* This clock goes on while the machine is suspended. */
+/* This clock keeps running while the machine is suspended. */
 static int64_t boot_ms(void)
 {
 	return kt_clock_ns(CLOCK_BOOTTIME) / 1000000;
@@ -271,15 +255,25 @@ static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int6
 			     "broker uses %s", WATCH_MS / 1000, owner->store->location);
 }
 
+static int renew_marks(struct kb_tier_owner *owner, const struct kb_marks *marks)
+{
+	/* Invariants 1 and 4: neither a command nor a known copy writes a mark. */
+	assert(!owner->passive);
+	assert(strcmp(owner->broker.token, NOBODY));
+	return kb_marks_renew(owner->store, &owner->broker, marks);
+}
+
 static int check_marks(struct kb_tier_owner *owner, bool renew)
 {
 	int64_t asked_ms = boot_ms();
+	enum kb_marks_verdict verdict;
 	struct kb_marks marks;
 	int ret = kb_marks_load(owner->store, &owner->broker, owner->term, &marks);
 
 	if (ret)
 		return ret;
-	switch (kb_marks_judge(&marks)) {
+	verdict = kb_marks_judge(&marks);
+	switch (verdict) {
 	case KB_MARKS_MOVED:
 		return resign(owner, "was moved, or is a copy of a broker's directory");
 	case KB_MARKS_OVERTAKEN:
@@ -292,7 +286,9 @@ static int check_marks(struct kb_tier_owner *owner, bool renew)
 	case KB_MARKS_PROVEN:
 		break;
 	}
-	return (renew ? kb_marks_renew(owner->store, &owner->broker, &marks) : 0) ?: 1;
+	/* Invariant 3 */
+	assert(verdict == KB_MARKS_PROVEN || owner->has_watched);
+	return (renew ? renew_marks(owner, &marks) : 0) ?: 1;
 }
 
 static void name_term(const struct kb_owner_file *file, char term[KB_TIER_TERM_SIZE])
@@ -385,7 +381,7 @@ static void keep_mark(struct kb_tier_owner *owner, int64_t now)
 	name_term(&file, term);
 	if (!kb_marks_load(owner->store, &owner->broker, term, &marks) && marks.own.serial &&
 	    kb_marks_judge(&marks) == KB_MARKS_PROVEN)
-		kb_marks_renew(owner->store, &owner->broker, &marks);
+		renew_marks(owner, &marks);
 }
 
 /* How old the last answer may be */
@@ -425,6 +421,8 @@ static int check(struct kb_tier_owner *owner, enum kb_tier_intent intent)
 	owner->verified_ms = now;
 	if (renew && owner->result > 0)
 		owner->renewed_ms = now;
+	/* Invariant 2: a service that is confirmed as the owner has a current mark. */
+	assert(owner->result <= 0 || owner->passive || now - owner->renewed_ms < RENEW_MS);
 	return last_result(owner);
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Linking extents by their records; see chain.h. */
+#include <assert.h>
 #include <errno.h>
 #include <nettle/sha2.h>
 #include <stdlib.h>
@@ -19,26 +20,19 @@
 
 enum verdict { DIFFERENT, SAME, UNKNOWN };
 
-/** struct sample - the first record from some offset on: its @offset or NO_RECORD, and @digest */
+/* The first record at or after some offset */
 struct sample {
-	int64_t offset;
-	uint8_t digest[KB_DIGEST_LEN];
+	int64_t offset;			/* NO_RECORD if there is no such record */
+	uint8_t digest[KB_DIGEST_LEN];	/* covers its offset, timestamp, key and value */
 };
 
-/**
- * struct seam - the log or extent whose predecessor is sought
- * @extent: NULL for the log
- * @id: of its topic
- * @start: its start
- * @end: its end
- * @first: for the log, its first record
- */
+/* The log or extent whose predecessor is sought */
 struct seam {
-	const struct kb_extent *extent;
-	const void *id;
-	int64_t start;
-	int64_t end;
-	struct sample first;
+	const struct kb_extent *extent;	/* NULL for the log */
+	const void *id;			/* the topic id */
+	int64_t start;			/* the offset at which a predecessor must join it */
+	int64_t end;			/* exclusive; for the log, its high watermark */
+	struct sample first;		/* only for the log; an extent is sampled on demand */
 };
 
 /* A restore changes the headers of batches, but no record. */
@@ -267,7 +261,7 @@ void kb_kin_free(struct kb_kin *kin)
 	kin->list = NULL;
 }
 
-/* The original may have gone on with other records, so @link ends where the restore did. */
+/* The original may have continued with other records, so @link ends where the restore did. */
 static int link_original(struct kb_chain *chain, const struct kb_extents *extents,
 			 const struct seam *seam, const struct kb_original *original,
 			 struct kb_buffer *buffer, struct kb_link *link)
@@ -281,6 +275,8 @@ static int link_original(struct kb_chain *chain, const struct kb_extents *extent
 		if (!kb_extent_has_id(extent, original->id) ||
 		    extent->first_backup > original->backup)
 			continue;
+		/* The link ends no later than the restore did. */
+		assert(link->end <= kb_original_end(original, extent->index));
 		chain->known = true;
 		if (extent->part.start >= seam->start || extent->part.start > link->end)
 			continue;
@@ -374,6 +370,8 @@ static int follow(struct kb_chain *chain, struct kb_kin *kin, struct kb_link lin
 	while (!err && link.extent) {
 		struct seam seam = seam_of(link.extent);
 
+		/* Each link starts below the previous one, so this loop ends. */
+		assert(!chain->count || seam.start < chain->start);
 		link.end = MIN(link.end, MIN(seam.end, chain->start));
 		chain->links = kb_realloc(chain->links, (chain->count + 1) * sizeof(*chain->links));
 		chain->links[chain->count++] = link;
