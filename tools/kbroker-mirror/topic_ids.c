@@ -30,7 +30,7 @@ static bool has_ids(const struct kb_address *address, size_t *bytes)
 	if (!reply)
 		return false;
 	*bytes += kbr_wire_reader_left(&r);
-	kbr_get_s16(&r);
+	kbr_get_s16(&r);	/* error_code */
 	for (count = kbr_get_count(&r); count > 0; count--) {
 		int16_t key = kbr_get_s16(&r), min = kbr_get_s16(&r), max = kbr_get_s16(&r);
 
@@ -54,38 +54,54 @@ static void put_request(struct kbr_wire_writer *w, json_t *ids)
 		kbr_put_string(w, name);
 		kbr_put_tags(w);
 	}
-	/* It creates no topic, and asks for no rights in the cluster or the topics. */
-	kbr_put_bool(w, false);
-	kbr_put_bool(w, false);
-	kbr_put_bool(w, false);
+	kbr_put_bool(w, false);	/* allow_auto_topic_creation */
+	kbr_put_bool(w, false);	/* include_cluster_authorized_operations */
+	kbr_put_bool(w, false);	/* include_topic_authorized_operations */
 	kbr_put_tags(w);
 }
 
-static void skip_numbers(struct kbr_wire_reader *r, int32_t count)
+static void skip_node_ids(struct kbr_wire_reader *r)
 {
-	while (count-- > 0)
+	int32_t count;
+
+	for (count = kbr_get_count(r); count > 0; count--)
 		kbr_get_s32(r);
+}
+
+static void skip_partition(struct kbr_wire_reader *r)
+{
+	kbr_get_s16(r);		/* error_code */
+	kbr_get_s32(r);		/* partition_index */
+	kbr_get_s32(r);		/* leader_id */
+	kbr_get_s32(r);		/* leader_epoch */
+	skip_node_ids(r);	/* replica_nodes */
+	skip_node_ids(r);	/* isr_nodes */
+	skip_node_ids(r);	/* offline_replicas */
+	kbr_get_tags(r);
+}
+
+static void skip_broker(struct kbr_wire_reader *r)
+{
+	kbr_get_s32(r);			/* node_id */
+	kbr_get_string(r);		/* host */
+	kbr_get_s32(r);			/* port */
+	kbr_get_nullable_string(r);	/* rack */
+	kbr_get_tags(r);
 }
 
 static void take_topic(struct kbr_wire_reader *r, json_t *ids)
 {
 	int16_t code = kbr_get_s16(r);
 	struct kbr_str name = kbr_get_string(r);
-	int32_t count, list;
+	int32_t count;
 	uint8_t id[16];
 	char *key;
 
 	kbr_get_uuid(r, id);
-	kbr_get_bool(r);
-	/* A partition has an error, its number, leader and epoch, and three lists of replicas. */
-	for (count = kbr_get_count(r); count > 0; count--) {
-		kbr_get_s16(r);
-		skip_numbers(r, 3);
-		for (list = 0; list < 3; list++)
-			skip_numbers(r, kbr_get_count(r));
-		kbr_get_tags(r);
-	}
-	kbr_get_s32(r);
+	kbr_get_bool(r);	/* is_internal */
+	for (count = kbr_get_count(r); count > 0; count--)
+		skip_partition(r);
+	kbr_get_s32(r);		/* topic_authorized_operations */
 	kbr_get_tags(r);
 	if (r->bad || code || !memcmp(id, no_id, sizeof(id)))
 		return;
@@ -100,21 +116,15 @@ static void take_response(struct kbr_wire_reader *r, const char *cluster_id, jso
 	int32_t count;
 
 	r->flexible = true;
-	kbr_get_tags(r);
-	kbr_get_s32(r);
-	/* A broker has an id, a host, a port and a rack. */
-	for (count = kbr_get_count(r); count > 0; count--) {
-		kbr_get_s32(r);
-		kbr_get_string(r);
-		kbr_get_s32(r);
-		kbr_get_nullable_string(r);
-		kbr_get_tags(r);
-	}
+	kbr_get_tags(r);	/* the end of the response header */
+	kbr_get_s32(r);		/* throttle_time_ms */
+	for (count = kbr_get_count(r); count > 0; count--)
+		skip_broker(r);
 	cluster = kbr_get_string(r);
 	if (r->bad || (size_t)cluster.len != strlen(cluster_id) ||
 	    memcmp(cluster.at, cluster_id, cluster.len))
 		return;
-	kbr_get_s32(r);
+	kbr_get_s32(r);		/* controller_id */
 	for (count = kbr_get_count(r); count > 0; count--)
 		take_topic(r, ids);
 }

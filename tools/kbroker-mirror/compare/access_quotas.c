@@ -216,9 +216,9 @@ static const char *ask(struct quotas *quotas)
 	kbr_put_bool(&request, false);
 	if (kb_kafka_ask(&address, &request, &reply, &body))
 		return "the source does not answer";
-	kbr_get_s32(&body);
+	kbr_get_s32(&body);		/* throttle_time_ms */
 	code = kbr_get_s16(&body);
-	kbr_get_nullable_string(&body);
+	kbr_get_nullable_string(&body);	/* error_message */
 	for (count = kbr_get_nullable_count(&body); !code && count > 0 && !body.bad; count--)
 		take_entry(quotas, &body);
 	free(reply);

@@ -37,6 +37,7 @@
  *   began after that survey.
  * - The mirror removes no records from a partition while it has kept records.
  */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -50,7 +51,7 @@
 
 /* The first step back, and the factor of each further one */
 #define BACK_STEP	32
-/* A partition that a local group has stopped asks again after so long. */
+/* Retry interval of a partition that has stopped because a local group would skip records */
 #define GROUP_MS	5000
 #define ANCHOR_MS	(5 * 60 * 1000)
 
@@ -118,9 +119,10 @@ bool kb_part_anchor_is_due(const struct kb_follow_part *part)
 static void compare_anchor(struct kb_follow_part *part, const struct kbr_record *rec)
 {
 	bool found = rec && rec->offset == part->anchor.offset;
+	bool changed = found && (int64_t)(kb_record_hash(rec) >> 1) != part->anchor.hash;
+	bool vanished = !found && !part->topic->compacted;
 
-	if (found ? (int64_t)(kb_record_hash(rec) >> 1) != part->anchor.hash :
-		    !part->topic->compacted) {
+	if (changed || vanished) {
 		kb_part_differs(part, part->anchor.offset);
 		return;
 	}
@@ -142,7 +144,7 @@ static void keep_before(struct kb_follow_part *part, int64_t offset)
 }
 
 /*
- * The partition may go on only when the note is on disk. That takes a round, so that one save
+ * The partition may continue only when the note is on disk. That takes a round, so that one save
  * serves all partitions.
  */
 static bool keep(struct kb_follow_part *part)
@@ -185,20 +187,23 @@ static bool is_transient(const char *topic)
  */
 static bool must_keep(const struct kb_follow_part *part)
 {
+	bool suspicious_jump = part->source.start > part->sink.end && !part->first_copy;
+
 	if (part->last < 0 || is_transient(part->topic->name))
 		return false;
-	return !part->watched || (part->source.start > part->sink.end && !part->first_copy);
+	return !part->watched || suspicious_jump;
 }
 
 /* A partition without notes may have kept the records that the source does not have. */
 static void begin_notes(struct kb_follow_part *part)
 {
+	bool spans_start = part->sink.start < part->source.start &&
+			   part->last >= part->source.start;
 	const char *name = part->topic->name;
 
 	part->first_copy = part->last < 0;
 	kb_part_note(part, KB_NOTE_FIRST, part->first_copy);
-	if (part->last >= part->source.start && part->sink.start < part->source.start &&
-	    part->kept < 0 && !is_transient(name) &&
+	if (spans_start && part->kept < 0 && !is_transient(name) &&
 	    kb_local_has_record(part->follow->root, name, part->index, part->source.start))
 		keep_before(part, part->source.start);
 }
@@ -224,7 +229,7 @@ static bool is_gap_needed(struct kb_follow_part *part)
 	return true;
 }
 
-/* The source begins after the local end. True if the partition goes on there. */
+/* The source begins after the local end. True if the partition continues there. */
 static bool pass_gap(struct kb_follow_part *part)
 {
 	bool is_loss = part->last >= 0 || !part->first_copy;
@@ -311,6 +316,14 @@ static int prepare_check(struct kb_follow_part *part)
 	       kb_reader_seek(&check->reader, check->from, part->last);
 }
 
+/* Whether the source's log starts after the last local record, or before an empty local log */
+static bool lacks_common_record(const struct kb_follow_part *part)
+{
+	bool starts_earlier = part->source.start < part->sink.start;
+
+	return part->last < part->source.start && (part->last >= 0 || starts_earlier);
+}
+
 void kb_part_begin(struct kb_follow_part *part, bool at_once)
 {
 	int err = open_log(part);
@@ -329,8 +342,7 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once)
 	part->gap = 0;
 	if (part->source.start > part->sink.end && !pass_gap(part))
 		return;
-	if (part->doubted && part->last < part->source.start &&
-	    (part->last >= 0 || part->source.start < part->sink.start)) {
+	if (part->doubted && lacks_common_record(part)) {
 		kb_part_differs(part, part->source.start);
 		return;
 	}
@@ -358,6 +370,9 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once)
 
 static void pass(struct kb_follow_part *part, unsigned int epoch)
 {
+	/* A check passes only if there is no local record, one has matched, or all are kept. */
+	assert(part->last < 0 || part->check.matched || part->kept > part->last);
+	assert(part->state == KB_PART_CHECKING);
 	kb_reader_close(&part->check.reader);
 	part->check.back = 0;
 	/* The fetcher has connections of its own. */
@@ -411,6 +426,8 @@ void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, un
 {
 	struct kb_check *check = &part->check;
 	bool found = rec && rec->offset == part->last;
+	bool may_be_compacted = part->topic->compacted && !part->doubted;
+	bool differs = found ? kb_record_hash(rec) != part->last_hash : !may_be_compacted;
 
 	if (part->last < 0) {
 		pass(part, epoch);
@@ -418,7 +435,7 @@ void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, un
 		compare_anchor(part, rec);
 	} else if (rec && rec->offset < part->last) {
 		compare_earlier(part, rec);
-	} else if (found ? kb_record_hash(rec) != part->last_hash : part->doubted || !part->topic->compacted) {
+	} else if (differs) {
 		kb_part_differs(part, part->last);
 	} else if (found || check->matched) {
 		check->matched = true;
@@ -469,7 +486,10 @@ bool kb_follow_is_same(struct kb_follow *follow, struct kb_follow_topic *topic, 
 
 		if (part->state == KB_PART_FOLLOWING && part->check.began_ms < topic->changed_ms)
 			kb_part_check_again(part);
-		same = same && part->state == KB_PART_FOLLOWING && !(removing && kb_part_keeps_records(part));
+		if (part->state != KB_PART_FOLLOWING)
+			same = false;
+		else if (same && removing)
+			same = !kb_part_keeps_records(part);
 	}
 	return same;
 }

@@ -14,7 +14,14 @@
  *
  * The connection may be slow, so the session reads only the end of the topic. It widens that window
  * until the window has a checkpoint or covers the whole topic.
+ *
+ * These invariants hold:
+ *
+ * - A position is committed in the same transaction as the records before it.
+ * - A session uses the positions only after it has read its own record, and has read from a
+ *   checkpoint or from the start of the topic.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +38,7 @@
 #define WINDOW		128
 #define WAIT_MS		500
 
-/* Tells this process from another one with the same id */
+/* Distinguishes this process from another one with the same id */
 static json_int_t own_token(void)
 {
 	static uint32_t token;
@@ -106,20 +113,13 @@ bool kb_positions_write(struct kb_session *session, size_t *bytes)
 	return good;
 }
 
-/**
- * struct reading - the end of the topic, while it is read
- * @session: its session
- * @topic: the consumer's handle
- * @checkpoint: a checkpoint was among the records read
- * @complete: the session's own record has come
- * @writer: the last record before it that names a process, or NULL
- */
+/* The state of a session while it reads the end of the topic */
 struct reading {
 	struct kb_session *session;
 	rd_kafka_topic_t *topic;
-	bool checkpoint;
-	bool complete;
-	json_t *writer;
+	bool checkpoint;	/* a checkpoint was among the records read */
+	bool complete;		/* the session's own record has arrived */
+	json_t *writer;		/* the last earlier record that names a process, or NULL */
 };
 
 static bool take(struct reading *reading, const rd_kafka_message_t *message)
@@ -207,10 +207,12 @@ static void check_writer(const struct reading *reading)
 {
 	const char *other = json_string_value(json_object_get(reading->writer, "mirror"));
 	struct kb_forward *fwd = reading->session->fwd;
+	json_int_t process = json_integer_value(json_object_get(reading->writer, "process"));
+	/* The first session finds the record of this mirror's previous process. */
+	bool is_first = !fwd->sessions++;
 	char *name;
 
-	if (fwd->sessions++ && !fwd->shares_id && other &&
-	    json_integer_value(json_object_get(reading->writer, "process")) != own_token()) {
+	if (!is_first && !fwd->shares_id && other && process != own_token()) {
 		name = kb_disarm(kb_strdup(other));
 		kb_warn("another process (mirror %.64s) forwards with the same id, and the two interrupt each other",
 			name);
@@ -227,6 +229,7 @@ static bool read_positions(struct kb_session *session)
 	struct reading reading = { .session = session };
 	bool good;
 
+	assert(end >= 0);
 	if (!consumer)
 		return kb_session_fail(session, "cannot use the client's settings");
 	reading.topic = rd_kafka_topic_new(consumer, rd_kafka_topic_name(session->positions_topic), NULL);
@@ -237,6 +240,7 @@ static bool read_positions(struct kb_session *session)
 			break;
 		window *= 4;
 	}
+	assert(!good || (reading.complete && (reading.checkpoint || window >= end)));
 	if (good)
 		check_writer(&reading);
 	json_decref(reading.writer);
@@ -302,7 +306,7 @@ void kb_positions_committed(struct kb_session *session, struct kb_forward_part *
 	json_object_set_new(session->positions, part->key, kb_forward_position_json(part, &part->done));
 }
 
-/** kb_positions_resume() - let a partition go on at the target's position */
+/** kb_positions_resume() - resume a partition at the target's position */
 void kb_positions_resume(struct kb_session *session, struct kb_forward_part *part)
 {
 	const json_t *json = json_object_get(session->positions, part->key);
