@@ -9,6 +9,7 @@
  * may have forgotten votes. If only the broker's directory has 500, the logs are old, but the
  * daemon may still vote. If only the daemon's directory has 500, this file draws no conclusion.
  */
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -24,12 +25,7 @@
 /* Interval at which the generation rises, and at which the known ones are stored */
 #define STEP_MS		5000
 
-/**
- * struct entry - an element of KBD_A_GENERATIONS, in network byte order
- * @id: node.id
- * @life: the life of its daemon (raft.h)
- * @value: its generation
- */
+/* An element of KBD_A_GENERATIONS: a struct kbd_generation in network byte order */
 struct entry {
 	u32 id;
 	u32 life;
@@ -71,7 +67,7 @@ struct job {
  * @unsaved: @known has changed since it was stored
  * @risen_ms: when the generation last rose; 0 if it has not in this run of the broker
  * @saved_ms: when @known was last stored
- * @urgent: @known is to be stored at once
+ * @urgent: @known is to be stored immediately
  * @busy: @job is running
  * @job: the current read or write of the files; only one runs at a time
  */
@@ -121,7 +117,7 @@ static struct kbd_generation *find(const struct kbd_generations *gens, s32 id)
 	return NULL;
 }
 
-/* In a full list, the node that has been silent longest gives way. */
+/* In a full list, the entry with the lowest generation is replaced. */
 static struct kbd_generation *add(struct kbd_generation_list *list)
 {
 	struct kbd_generation *oldest = list->node;
@@ -151,18 +147,19 @@ static bool is_behind(const struct kbd_generations *gens)
 {
 	const struct kbd_identity *self = &gens->daemon->conf.self;
 	const struct kbd_generation *known = find(gens, self->id);
+	bool only_logs_lack_one = !gens->of_logs && gens->of_daemon;
 
-	return known && known->life == self->life && (gens->of_logs || !gens->of_daemon) &&
+	return known && known->life == self->life && !only_logs_lack_one &&
 	       known->value > MAX(gens->of_logs, gens->of_daemon);
 }
 
 static void learn(struct kbd_generations *gens, const struct kbd_generation *gen)
 {
 	struct kbd_generation *known = find(gens, gen->id);
+	bool is_higher = !known || gen->value > known->value;
+	bool now_binds = known && gen->value == known->value && gen->binding && !known->binding;
 
-	if (!gen->value || gen->id < 0 || (known && gen->value < known->value))
-		return;
-	if (known && gen->value == known->value && (known->binding || !gen->binding))
+	if (!gen->value || gen->id < 0 || !(is_higher || now_binds))
 		return;
 	*(known ?: add(&gens->known)) = *gen;
 	gens->unsaved = true;
@@ -213,6 +210,7 @@ static bool logs_are_old(const struct kbd_generations *gens)
 
 static void start_job(struct kbd_generations *gens, uv_work_cb run, uv_after_work_cb done)
 {
+	assert(!gens->busy);
 	gens->busy = true;
 	if (uv_queue_work(&gens->daemon->loop, &gens->job.work, run, done))
 		abort();
@@ -304,6 +302,8 @@ static void files_written(uv_work_t *work, int status)
 
 static void store(struct kbd_generations *gens, u64 own)
 {
+	/* A new generation would erase the evidence that this daemon must not vote. */
+	assert(!own || !kbd_generations_must_rejoin(gens));
 	gens->job.known = gens->known;
 	gens->job.own = own;
 	gens->job.behind = gens->behind;
@@ -359,10 +359,11 @@ static bool has_caught_up(const struct kbd_generations *gens)
 static void rise(struct kbd_generations *gens)
 {
 	u64 last = MAX(MAX(gens->of_logs, gens->of_daemon), known_of_self(gens));
+	bool is_due = !gens->risen_ms || now_ms(gens) - gens->risen_ms >= STEP_MS;
 	struct timespec wall;
 
-	if (gens->busy || (gens->risen_ms && now_ms(gens) - gens->risen_ms < STEP_MS) ||
-	    !gens->daemon->raft || kbd_generations_must_rejoin(gens) || !broker_is_settled(gens))
+	if (gens->busy || !is_due || !gens->daemon->raft || kbd_generations_must_rejoin(gens) ||
+	    !broker_is_settled(gens))
 		return;
 	clock_gettime(CLOCK_REALTIME, &wall);
 	gens->job.first = !gens->risen_ms;
@@ -382,6 +383,7 @@ void kbd_generations_tick(struct kbd_generations *gens)
 {
 	struct kbd_daemon *daemon = gens->daemon;
 	const char *address;
+	bool is_overdue;
 
 	/*
 	 * After a start, the Raft connections have brought what the cluster knows. Later the
@@ -392,8 +394,8 @@ void kbd_generations_tick(struct kbd_generations *gens)
 	    (!gens->risen_ms || kbd_raft_votes_alone(daemon->raft)))
 		rise(gens);
 	/* As a rule the next rise stores the news, so wait for it. */
-	if (gens->unsaved && !gens->busy &&
-	    (gens->urgent || now_ms(gens) - gens->saved_ms > STEP_MS * 3 / 2))
+	is_overdue = now_ms(gens) - gens->saved_ms > STEP_MS * 3 / 2;
+	if (gens->unsaved && !gens->busy && (gens->urgent || is_overdue))
 		store(gens, 0);
 }
 

@@ -19,6 +19,7 @@
  * The command only decides and leaves an order, which the daemon executes at its next start
  * (kbrokerd/survivor.h).
  */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -287,6 +288,9 @@ static int restart_node(const struct rescue *rescue)
 	struct kb_restart restart = { 0 };
 	int ret = KB_OK;
 
+	assert(!kb_opt_has("dry-run"));
+	/* Only the first survivor chooses the survivors; any other one must join its cluster. */
+	assert(rescue->begun || !rescue->survivors == kb_opt_has("join"));
 	if (!rescue->begun)
 		ret = stop_node(rescue, &restart) ?: write_order(rescue);
 	/* The daemon comes first, because it writes the certificate of the broker's listeners. */

@@ -4,6 +4,19 @@
 
 #include "election.h"
 
+/*
+ * Every daemon applies the same log, so a failed assertion would stop all of them. This file
+ * therefore asserts only what its own code guarantees for any partition and any request. The
+ * simulation runs it in the kernel.
+ */
+#ifdef __KERNEL__
+#include <linux/bug.h>
+#define kbd_assert(condition)	WARN_ON(!(condition))
+#else
+#include <assert.h>
+#define kbd_assert(condition)	assert(condition)
+#endif
+
 /* ---- sets ---- */
 
 static int kbd_set_find(const struct kbd_set *set, s32 id)
@@ -133,6 +146,35 @@ static bool kbd_broker_should_lead(const struct kbd_brokers *brokers, s32 id)
 	return broker && kbd_broker_is_usable(broker) && !(broker->flags & KBD_NODE_DEMOTED);
 }
 
+/* ---- epochs ---- */
+
+/* The leader and the epochs of a partition before a change */
+struct kbd_epochs {
+	s32 leader;
+	s32 leader_epoch;
+	s32 partition_epoch;
+};
+
+static struct kbd_epochs kbd_partition_epochs(const struct kbd_partition *part)
+{
+	return (struct kbd_epochs) { part->leader, part->leader_epoch, part->partition_epoch };
+}
+
+/* This also holds if the epoch wraps around. */
+static bool kbd_epoch_is_after(u32 epoch, u32 earlier)
+{
+	return (s32)(epoch - earlier) > 0;
+}
+
+/* The epochs fence an old leader and outdated requests, so each change must raise them. */
+static void kbd_partition_assert_changed(const struct kbd_partition *part,
+					 const struct kbd_epochs *before)
+{
+	kbd_assert(kbd_epoch_is_after(part->partition_epoch, before->partition_epoch));
+	kbd_assert(part->leader == before->leader ||
+		   kbd_epoch_is_after(part->leader_epoch, before->leader_epoch));
+}
+
 /* ---- in-sync replicas ---- */
 
 u8 kbd_partition_minimum(const struct kbd_partition *part)
@@ -181,9 +223,9 @@ static void kbd_partition_drop_dead(struct kbd_partition *part, const struct kbd
 
 	for (i = 0; i < part->isr.count; i++) {
 		s32 id = part->isr.id[i];
+		bool still_leads = id == part->leader && kbd_broker_lives(brokers, id);
 
-		if (kbd_broker_may_lead(brokers, id) ||
-		    (id == part->leader && kbd_broker_lives(brokers, id)))
+		if (kbd_broker_may_lead(brokers, id) || still_leads)
 			kbd_set_add(&isr, id);
 	}
 	if (!kbd_set_equal(&isr, &part->isr))
@@ -214,15 +256,16 @@ bool kbd_partition_forget(struct kbd_partition *part, s32 id, bool gone)
 
 bool kbd_partition_doubt(struct kbd_partition *part, s32 id)
 {
+	bool eligible = kbd_set_has(&part->isr, id) || kbd_set_has(&part->elr, id);
+
 	/* With a single replica there are no logs to compare. */
-	if (part->replicas.count == 1 || (!kbd_set_has(&part->isr, id) && !kbd_set_has(&part->elr, id)) ||
-	    !kbd_set_add(&part->doubted, id))
+	if (part->replicas.count == 1 || !eligible || !kbd_set_add(&part->doubted, id))
 		return false;
 	part->partition_epoch++;
 	return true;
 }
 
-/* ---- sick replicas ---- */
+/* ---- unhealthy replicas ---- */
 
 /* Remove the brokers with a failed disk from @set. */
 static void kbd_set_drop_failed(struct kbd_set *set, const struct kbd_brokers *brokers)
@@ -318,12 +361,13 @@ static s32 kbd_partition_pick(const struct kbd_partition *part, const struct kbd
 
 	for (i = 0; i < part->replicas.count; i++) {
 		s32 id = part->replicas.id[i];
+		bool better_reserve = reserve == KBD_NO_BROKER || id == part->leader;
 
 		if (id == not || !kbd_set_has(set, id))
 			continue;
 		if (kbd_broker_should_lead(brokers, id))
 			return id;
-		if (kbd_broker_may_lead(brokers, id) && (reserve == KBD_NO_BROKER || id == part->leader))
+		if (kbd_broker_may_lead(brokers, id) && better_reserve)
 			reserve = id;
 	}
 	return reserve;
@@ -421,9 +465,10 @@ void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const stru
 static const struct kbd_log *kbd_tails_find(const struct kbd_tails *tails, const struct kbd_brokers *brokers, s32 id)
 {
 	int i = kbd_set_find(&tails->from, id);
+	bool is_current = i >= 0 && kbd_broker_may_lead(brokers, id) &&
+			  kbd_broker_get(brokers, id)->epoch == tails->broker_epoch[i];
 
-	return i >= 0 && kbd_broker_may_lead(brokers, id) &&
-	       kbd_broker_get(brokers, id)->epoch == tails->broker_epoch[i] ? &tails->log[i] : NULL;
+	return is_current ? &tails->log[i] : NULL;
 }
 
 bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brokers *brokers)
@@ -432,16 +477,11 @@ bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brok
 	       kbd_partition_pick(part, brokers, &part->doubted, KBD_NO_BROKER) != KBD_NO_BROKER;
 }
 
-/**
- * struct kbd_choice - the best log so far
- * @id: its broker
- * @tail: the end of the log
- * @committed: its high watermark
- */
+/* The best log so far, and the id of the broker that has it */
 struct kbd_choice {
 	s32 id;
 	struct kbd_tail tail;
-	s64 committed;
+	s64 committed;	/* the high watermark */
 };
 
 static bool kbd_log_goes_further(const struct kbd_log *log, const struct kbd_choice *best)
@@ -459,8 +499,9 @@ static bool kbd_log_knows_more(const struct kbd_log *log, const struct kbd_choic
 static bool kbd_log_continues(const struct kbd_log *log, const struct kbd_choice *best)
 {
 	const struct kbd_tail *a = &log->tail, *b = &best->tail;
+	bool same_epoch = b->epoch >= 0 && a->epoch == b->epoch;
 
-	return a->end > b->end && (!b->end || (b->epoch >= 0 && a->epoch == b->epoch));
+	return a->end > b->end && (!b->end || same_epoch);
 }
 
 /*
@@ -695,6 +736,7 @@ enum kbd_refusal kbd_partition_reassign(struct kbd_partition *part,
 					const struct kbd_set *target, u32 level)
 {
 	const struct kbd_set *from = part->target.count ? &part->from : &part->replicas;
+	const struct kbd_epochs epochs = kbd_partition_epochs(part);
 	const struct kbd_partition before = *part;
 	struct kbd_partition next = *part;
 	struct kbd_set all = *target;
@@ -733,6 +775,7 @@ enum kbd_refusal kbd_partition_reassign(struct kbd_partition *part,
 		part->leader_epoch++;
 	if (level >= 2)
 		kbd_partition_note_added(part, &before);
+	kbd_partition_assert_changed(part, &epochs);
 	return KBD_OK;
 }
 
@@ -781,6 +824,8 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 	if (part->isr.count >= kbd_min_isr(part))
 		part->elr.count = 0;
 	kbd_set_keep(&part->doubted, &part->elr);
+	kbd_assert(part->leader == KBD_NO_BROKER || kbd_set_has(&part->isr, part->leader));
+	kbd_assert(part->leader == KBD_NO_BROKER || kbd_broker_lives(brokers, part->leader));
 	if (kbd_partition_same(part, &before))
 		return false;
 	if (part->leader != before.leader)
@@ -836,13 +881,15 @@ static bool kbd_isr_member_ok(const struct kbd_partition *part, const struct kbd
 }
 
 /*
- * The leader gives up its leadership because it could not sync its log. It still has all
+ * The leader resigns because it could not sync its log. It still has all
  * committed records, unless the partition commits records before they are synced (async).
  */
 static enum kbd_refusal kbd_partition_resign(struct kbd_partition *part,
 					     const struct kbd_brokers *brokers,
 					     const struct kbd_set *isr)
 {
+	const struct kbd_epochs before = kbd_partition_epochs(part);
+
 	if (!kbd_set_within(isr, &part->isr))
 		return KBD_INVALID;
 	kbd_partition_set_isr(part, isr);
@@ -852,6 +899,7 @@ static enum kbd_refusal kbd_partition_resign(struct kbd_partition *part,
 	part->leader_epoch++;
 	part->partition_epoch++;
 	kbd_partition_update(part, brokers);
+	kbd_partition_assert_changed(part, &before);
 	return KBD_OK;
 }
 
@@ -860,6 +908,7 @@ enum kbd_refusal kbd_partition_change_isr(struct kbd_partition *part,
 					  const struct kbd_isr_change *change)
 {
 	const struct kbd_broker *leader = kbd_broker_get(brokers, change->leader);
+	const struct kbd_epochs before = kbd_partition_epochs(part);
 	int i;
 
 	if (change->leader != part->leader || !leader)
@@ -885,6 +934,7 @@ enum kbd_refusal kbd_partition_change_isr(struct kbd_partition *part,
 	kbd_partition_set_isr(part, &change->isr);
 	part->partition_epoch++;
 	kbd_partition_update(part, brokers);
+	kbd_partition_assert_changed(part, &before);
 	return KBD_OK;
 }
 
@@ -892,7 +942,7 @@ enum kbd_refusal kbd_partition_lose(struct kbd_partition *part, const struct kbd
 				    const struct kbd_loss *loss)
 {
 	const struct kbd_broker *broker = kbd_broker_get(brokers, loss->id);
-	s32 led = part->leader_epoch;
+	const struct kbd_epochs before = kbd_partition_epochs(part);
 	bool other = false;
 	int i;
 
@@ -904,39 +954,41 @@ enum kbd_refusal kbd_partition_lose(struct kbd_partition *part, const struct kbd
 		return KBD_STALE;
 	for (i = 0; i < part->replicas.count; i++) {
 		s32 id = part->replicas.id[i];
+		bool eligible = kbd_set_has(&part->isr, id) || kbd_set_has(&part->elr, id);
 
-		other |= id != loss->id && kbd_broker_may_lead(brokers, id) &&
-			 (kbd_set_has(&part->isr, id) || kbd_set_has(&part->elr, id));
+		other |= id != loss->id && eligible && kbd_broker_may_lead(brokers, id);
 	}
 	if (!other)
 		return KBD_INELIGIBLE;
 	kbd_partition_forget(part, loss->id, true);
 	kbd_partition_update(part, brokers);
-	if (part->leader_epoch == led) {
+	if (part->leader_epoch == before.leader_epoch) {
 		part->leader_epoch++;
 		part->partition_epoch++;
 	}
+	kbd_partition_assert_changed(part, &before);
 	return KBD_OK;
 }
 
 enum kbd_refusal kbd_partition_move_leader(struct kbd_partition *part,
 					   const struct kbd_brokers *brokers, s32 from, s32 to)
 {
-	s32 id;
+	const struct kbd_epochs before = kbd_partition_epochs(part);
+	s32 id = KBD_NO_BROKER;
 
 	if (part->leader != from || to == from)
 		return KBD_NOTHING;
 	if (to == KBD_NO_BROKER)
 		id = kbd_partition_pick(part, brokers, &part->isr, from);
-	else
-		id = kbd_set_has(&part->isr, to) && kbd_broker_may_lead(brokers, to) ?
-		     to : KBD_NO_BROKER;
+	else if (kbd_set_has(&part->isr, to) && kbd_broker_may_lead(brokers, to))
+		id = to;
 	if (id == KBD_NO_BROKER)
 		return KBD_INELIGIBLE;
 	part->leader = id;
 	part->leader_epoch++;
 	part->partition_epoch++;
 	kbd_partition_update(part, brokers);
+	kbd_partition_assert_changed(part, &before);
 	return KBD_OK;
 }
 

@@ -23,7 +23,8 @@
  * The code does no I/O, reads no clock and allocates nothing, so that every daemon that applies the
  * same log comes to the same result. It is part of kbrokerd and of the simulation.
  *
- * Each partition keeps these invariants. kbd_partition_check() checks all but the last.
+ * Each partition keeps these invariants. kbd_partition_check() checks all but the last. The code
+ * asserts the last one, and that a leader is in the ISR and not fenced.
  *
  * - Each member of the ISR or the ELR is a replica, and is listed once and in only one of the two.
  * - The leader is in the ISR, and is registered and not fenced. It is shutting down only if no

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The state with which the surviving nodes of a cluster continue; see rescue.h. */
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,4 +118,6 @@ void kbd_rescue_begin(struct kbd_state *state, u64 last, const struct kbd_surviv
 	for (i = brokers->count; i--;)
 		if (!kbd_survivors_has(survivors, brokers->broker[i].id))
 			kbd_apply_remove(state, brokers->broker[i].id);
+	for (i = 0; i < brokers->count; i++)
+		assert(kbd_survivors_has(survivors, brokers->broker[i].id));
 }

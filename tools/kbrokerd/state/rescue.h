@@ -25,11 +25,7 @@
 /* Number of Raft indexes to skip: kernels use the index as the version of users and ACLs, so none may repeat */
 #define KBD_RESCUE_INDEXES	1000000000
 
-/**
- * struct kbd_survivors - the nodes that continue after a rescue
- * @count: number of nodes
- * @id: their ids
- */
+/* The ids of the nodes that continue after a rescue */
 struct kbd_survivors {
 	unsigned int count;
 	s32 id[KBD_BROKERS_MAX];
