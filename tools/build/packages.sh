@@ -54,7 +54,7 @@ packages_for()
 	editor)     echo bear jq ;;
 	nats)       echo util-linux
 		    command -v go >/dev/null || echo golang-go ;;
-	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
+	bench-counts) echo redis-server redis-tools gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
 	containers) echo busybox-static ;;
 	helm)       echo python3 python3-yaml ;;
 	kubernetes) echo busybox-static e2fsprogs iproute2 mount openssl procps util-linux
