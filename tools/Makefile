@@ -131,15 +131,16 @@ $(BUILD)/tests/%: $(TOP)/tests/unit/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
-# The command with more targets for "bench compare", for tests/bench/seconds
-$(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/targets.c $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
+# The command with the floor as a target of "bench compare", for tests/bench/seconds
+$(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/floor_target.c \
+		$(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
 
 # The workers of queues, for the same
-$(BUILD)/tests/kbroker-jobs: $(wildcard $(addprefix $(TOP)/tests/bench/seconds/,jobs*.c targets.c)) $(BUILD)/command.a $(ARCHIVES)
+$(BUILD)/tests/kbroker-jobs: $(wildcard $(addprefix $(TOP)/tests/bench/seconds/,jobs*.c nats.c)) $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
-	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
+	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
 # The floor of backups, for the same
 $(BUILD)/tests/kbroker-copy: $(TOP)/tests/bench/seconds/copy.c $(BUILD)/command.a $(ARCHIVES)

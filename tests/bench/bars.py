@@ -24,24 +24,19 @@ def document(parts: list[str], height: int) -> str:
             '<rect width="100%" height="100%" fill="white"/>\n' + "\n".join(parts) + "\n</svg>\n")
 
 
-def draw(title: str, note: str, groups: dict[str, dict[str, float]], columns: int = 1) -> str:
-    """Each group is {broker: figure}, with kbroker first, and has a scale of its own that begins at zero.
-
-    The groups fill one column after the other, and the last column takes those that are left over.
-    """
+def draw(title: str, note: str, groups: dict[str, dict[str, float]]) -> str:
+    """Each group is {broker: figure}, with kbroker first. It has its own scale from zero."""
     parts = [text(16, 28, title, 'font-size="17" font-weight="bold"'), text(16, 48, note, 'fill="#555"')]
     names = 24 + LETTER * max(len(broker) for figures in groups.values() for broker in figures)
-    bottoms = [58] * columns
-    for index, (name, figures) in enumerate(groups.items()):
-        column = min(index // max(len(groups) // columns, 1), columns - 1)
-        x, y = column * WIDTH // columns, bottoms[column] + LINE + 8
-        bottoms[column] += LINE * len(figures) + LINE + 8
-        parts.append(text(x + 16, y, name, 'font-weight="bold"'))
+    y = 58
+    for name, figures in groups.items():
+        y += LINE + 8
+        parts.append(text(16, y, name, 'font-weight="bold"'))
         for at, (broker, figure) in enumerate(figures.items()):
             y += LINE
-            colour = THEIRS if at and not broker.startswith("kbroker") else OURS
-            length = max(1.0, (WIDTH // columns - names - FIGURE) * figure / (max(figures.values()) or 1))
-            parts += [text(x + names - 8, y, broker, 'text-anchor="end"'),
-                      f'<rect x="{x + names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{colour}"/>',
-                      text(x + names + length + 6, y, number(figure))]
-    return document(parts, max(bottoms) + 20)
+            colour = THEIRS if at else OURS
+            length = max(1.0, (WIDTH - names - FIGURE) * figure / (max(figures.values()) or 1))
+            parts += [text(names - 8, y, broker, 'text-anchor="end"'),
+                      f'<rect x="{names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{colour}"/>',
+                      text(names + length + 6, y, number(figure))]
+    return document(parts, y + 20)

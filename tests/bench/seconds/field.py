@@ -6,19 +6,16 @@ import functools
 import os
 from collections.abc import Iterator
 
-from clients import JavaClient, run_light
-from loads import Figures, touch_free_memory
-from local import LOCAL_ROWS
-from queues import QUEUE_ROWS
-from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
-from servers import CERTIFICATE, JARS, Kafka, Server
-from topics import topic
-from transforms import TRANSFORM_ROWS
-from usage import settle
+from java_client import JavaClient
+from rows import RUN_BYTES, Row, Stage, disk_floor
+from timed.clients import RATE, VALUE_BYTES, run_light
+from timed.results import Figures
+from timed.rounds import Contender
+from timed.servers import CERTIFICATE, JARS, Kafka, Server
+from timed.topics import topic
+from timed.usage import settle, touch_free_memory
 
-KEY_BYTES = 16
-# Records a second of the rows with a fixed rate
-RATE, REPLICAS_RATE = 10_000, 5000
+REPLICAS_RATE = 5000
 # The consumer of the row "fetch" reads so much again and again.
 FETCH_BYTES = 128 << 20
 
@@ -39,7 +36,7 @@ class Keyed:
 
     def run(self, server: Server, name: str, seconds: float) -> Figures:
         words = ([f"SSL://{server.tls_target()}", f"--ca={CERTIFICATE}"] if self.tls else
-                 [server.target(False)])
+                 [server.target()])
         words += [f"--rate={self.rate}"] * bool(self.rate)
         prepare_cache(server, seconds, self.rate)
         return run_light(server, seconds, *words, "--keyed", "--tail", f"--topic={name}",
@@ -54,29 +51,23 @@ class Keyed:
             settle(self.partitions / 200)
             yield name
 
-    def run_paced(self, server: Server, name: str, seconds: float) -> Figures:
-        """The disk's counters cover the lead-in, the measurement and the write-back of both."""
-        before = server.disk_counters()
-        found = self.run(server, name, seconds)
-        size, writes, flushes = ((new - old) / found["produced"]
-                                 for old, new in zip(before, server.disk_counters()))
-        return found | {"bytes_per_byte": size / (KEY_BYTES + VALUE_BYTES),
-                        "writes_per_record": writes, "flushes_per_record": flushes}
-
     def run_full(self, server: Server, seconds: float) -> Figures:
-        """The disk has no room for several such runs, so each has a topic of its own."""
+        """The disk has no room for several such runs, so each has a topic of its own.
+
+        Its deletion discards data that is not yet written, so the disk's bytes are not reported.
+        """
         with self.used_topic(server) as name:
-            return self.run(server, name, seconds)
+            return self.run(server, name, seconds) | {"produced": 0}
 
     def contender(self, stage: Stage, server: Server, suffix: str = "") -> Contender:
         run = functools.partial(self.run_full, server)
         if self.rate:
             name = stage.stack.enter_context(self.used_topic(server))
-            run = functools.partial(self.run_paced, server, name)
-        return Contender(server.name + suffix, server, run)
+            run = functools.partial(self.run, server, name)
+        return Contender(server.name + suffix, run, server)
 
     def with_kafka(self, stage: Stage) -> list[Contender]:
-        return [self.contender(stage, server) for server in stage.brokers]
+        return [self.contender(stage, server) for server in stage.brokers()]
 
     def with_floors(self, stage: Stage) -> list[Contender]:
         return [*self.with_kafka(stage), disk_floor(stage), disk_floor(stage, "direct")]
@@ -91,10 +82,10 @@ class Keyed:
 
 def fetchers(stage: Stage) -> list[Contender]:
     def run(server: Server, seconds: float) -> Figures:
-        return run_light(server, seconds, server.target(False), "--consume",
+        return run_light(server, seconds, server.target(), "--consume",
                          f"--max-bytes={FETCH_BYTES}")
 
-    return [Contender(each.name, each, functools.partial(run, each)) for each in stage.brokers]
+    return [Contender(each.name, functools.partial(run, each), each) for each in stage.brokers()]
 
 
 def java_producers(stage: Stage) -> list[Contender]:
@@ -106,7 +97,7 @@ def java_producers(stage: Stage) -> list[Contender]:
     if not os.path.isdir(JARS):
         return []
     client = JavaClient(stage)
-    return [Contender(each.name, each, functools.partial(run, each)) for each in stage.brokers]
+    return [Contender(each.name, functools.partial(run, each), each) for each in stage.brokers()]
 
 
 def paced(partitions: int) -> Row:
@@ -120,7 +111,7 @@ ALONE = Row("replicas-alone", f"one broker, {REPLICAS_RATE:,} a second",
 REPLICATED = Row("replicas-paced", f"three replicas, {REPLICAS_RATE:,} a second",
                  Keyed(rate=REPLICAS_RATE, replicas=3).with_one_replica, 3, REPLICAS_RATE)
 # Full speed comes first, so that the latencies are those of brokers that have worked for a while.
-ROWS = [
+FIELD_ROWS = [
     Row("full-1", "1 partition", Keyed(1).with_floors),
     Row("full-100", "100 partitions", Keyed(100).with_kafka),
     *map(paced, (1, 100, 1000)),
@@ -128,10 +119,9 @@ ROWS = [
     Row("fetch", "bulk fetch", fetchers),
     Row("java", "Java's producer, 100 partitions", java_producers),
     Row("tls", "TLS, 100 partitions", Keyed(tls=True).with_kafka),
-    *LOCAL_ROWS,
-    *TRANSFORM_ROWS,
     ALONE,
+]
+REPLICA_ROWS = [
     Row("replicas-full", "three replicas, 100 partitions", Keyed(replicas=3).with_one_replica, 3),
     REPLICATED,
-    *QUEUE_ROWS,
 ]

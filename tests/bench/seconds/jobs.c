@@ -16,6 +16,7 @@
 
 #include "bench/run.h"
 #include "jobs.h"
+#include "nats.h"
 
 #define VALUE_BYTES	100
 #define BATCH_BYTES	(1 << 20)
@@ -170,7 +171,9 @@ int main(int argc, char **argv)
 	run.load.duration_ms = number(argv[6]);
 	snprintf(run.load.topic, sizeof(run.load.topic), "jobs-%" PRId64, kb_now_ms());
 	make_batch(&run);
-	if (strcmp(run.target.name, "devices"))
+	if (how->work == jobs_by_nats)
+		must_ok(nats_target(&run.target));
+	else if (strcmp(run.target.name, "devices"))
 		must_ok(kb_target_kafka(&run.target));
 	must_ok(run.target.ops->create(&run.target, &run.load));
 	if (how->work != jobs_take_over)

@@ -7,10 +7,12 @@ import subprocess
 import sys
 
 from bench_lib import TOP, call
-from loads import Figures
-from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
-from servers import DATA, Server
-from topics import topic
+from rows import RUN_BYTES, Row, Stage, disk_floor
+from timed.clients import VALUE_BYTES
+from timed.results import Figures
+from timed.rounds import Contender
+from timed.servers import DATA, Server
+from timed.topics import topic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # Debian's confluent-kafka belongs to this interpreter.
@@ -23,14 +25,14 @@ def write(stage: Stage, server: Server, how: str, partitions: int, preload: str,
     with topic(server, partitions) as name:
         output = stage.kbroker.machine.run(
             f"env PYTHONPATH={TOP}/tools/python LD_PRELOAD={preload} {PYTHON} -B "
-            f"{HERE}/local_writers.py {how} {server.target(False)} {name} {seconds} "
+            f"{HERE}/local_writers.py {how} {server.target()} {name} {seconds} "
             f"{VALUE_BYTES} {RUN_BYTES}")
     return dict(json.loads(output.splitlines()[-1]))
 
 
 def against_floor(how: str, partitions: int, stage: Stage) -> list[Contender]:
     run = functools.partial(write, stage, stage.kbroker, how, partitions, "")
-    return [Contender(stage.kbroker.name, stage.kbroker, run), disk_floor(stage)]
+    return [Contender(stage.kbroker.name, run, stage.kbroker), disk_floor(stage)]
 
 
 def cheap_clock(stage: Stage) -> str:
@@ -47,13 +49,24 @@ def pythons(stage: Stage) -> list[Contender]:
                       check=False).returncode:
         print("confluent-kafka is left out: it needs python3-confluent-kafka", file=sys.stderr)
     else:
-        ways += [(f"confluent-kafka to {each.name}", each, "confluent") for each in stage.brokers]
+        ways += [(f"confluent-kafka to {each.name}", each, "confluent")
+                 for each in stage.brokers()]
     preload = cheap_clock(stage)
-    return [Contender(name, server,
-                      functools.partial(write, stage, server, how, PYTHON_PARTITIONS, preload))
+    return [Contender(name, functools.partial(write, stage, server, how, PYTHON_PARTITIONS,
+                                              preload), server)
             for name, server, how in ways]
 
 
+def writers(kind: str, stage: Stage) -> list[Contender]:
+    def run(count: int, _: float) -> Figures:
+        return {"bytes_per_second": int(stage.kbroker.machine.run(f"writers {kind} {count}"))}
+
+    return [Contender(name, functools.partial(run, count), stage.kbroker, unit="")
+            for name, count in (("two writers", 2), ("one writer", 1))]
+
+
+WRITER_ROWS = [Row(f"writers-{kind}", f"dd into {kind}", functools.partial(writers, kind),
+                   seconds=1, rounds=9, warms_up=False) for kind in ("devices", "files")]
 LOCAL_ROWS = [
     *(Row(f"produce-{count}", f"kbroker produce, {count:,} partition{'s' * (count > 1)}",
           functools.partial(against_floor, "produce", count)) for count in (1, 100, 1000)),

@@ -1,55 +1,90 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""What a row of the comparison consists of. Its contenders do the same work in turns."""
+"""What a row consists of, and the servers that it runs on."""
+import argparse
 import contextlib
 import dataclasses
 import json
 from collections.abc import Callable
+from typing import TypeVar
 
-from loads import Figures
-from servers import Kafka, Kbroker, Server
+from machine import Kbroker, Machine
+from timed.clients import VALUE_BYTES
+from timed.results import Figures
+from timed.rounds import Contender
+from timed.servers import Kafka, Server, kafka_version
 
-VALUE_BYTES = 1024
 # A run ends early when it has written so much, so that it fits on the machine's disk.
 RUN_BYTES = 8 << 30
 # The names of the ways of "kbroker bench disk"
 FLOORS = {"buffered": "disk's floor", "direct": "direct I/O"}
-
-
-@dataclasses.dataclass(frozen=True)
-class Stage:
-    """The running servers. The stack is closed after the last round of the row."""
-    kbroker: Kbroker
-    kafka: Kafka | None
-    servers: list[Server]
-    stack: contextlib.ExitStack
-
-    @property
-    def brokers(self) -> list[Server]:
-        return [self.kbroker, self.kafka] if self.kafka else [self.kbroker]
-
-
-@dataclasses.dataclass(frozen=True)
-class Contender:
-    """run() measures for so many seconds. It returns at least "records_per_second" and "seconds".
-
-    For a profile it also returns "ended", the time of day at which the measurement has ended.
-    """
-    name: str
-    server: Server
-    run: Callable[[float], Figures]
+AnyServer = TypeVar("AnyServer", bound=Server)
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """The name is for --load. The report sets the first contender against each of the others.
+    """The report sets the first contender against each of the others, and adds the "pairs".
 
-    A row with a fixed rate compares latencies and costs, and any other compares rates.
+    The seconds and the rounds are defaults. A row with no nodes starts its own servers.
     """
     name: str
     title: str
-    contenders: Callable[[Stage], list[Contender]]
+    contenders: Callable[["Stage"], list[Contender]]
     nodes: int = 1
     rate: int = 0
+    seconds: float = 30
+    rounds: int = 5
+    processors: int = 2
+    warms_up: bool = True
+    pairs: tuple[tuple[str, str], ...] = ()
+
+
+class Stage:
+    """Consecutive rows share the servers if they need the same machine, so Kafka stays warm.
+
+    "stack" is closed after each row, and "standing" stops the servers.
+    """
+
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.options = options
+        self.stack, self.standing = contextlib.ExitStack(), contextlib.ExitStack()
+        self.servers: list[Server] = []
+        self.shape, self.seconds = (0, 0), 0.0
+        self.kbroker: Kbroker
+
+    def boot(self, processors: int = 2) -> Machine:
+        return Machine(self.options.kernel, processors, self.options.build)
+
+    def start(self, server: AnyServer) -> AnyServer:
+        self.standing.enter_context(server)
+        server.start()
+        self.servers.append(server)
+        self.standing.callback(self.servers.remove, server)
+        return server
+
+    def start_kbroker(self, nodes: int = 1, processors: int = 2) -> None:
+        machine = self.boot(processors)
+        self.standing.enter_context(machine)
+        self.kbroker = self.start(Kbroker(machine, nodes))
+
+    def set_up(self, row: Row) -> None:
+        self.seconds = self.options.seconds or row.seconds
+        if row.nodes and self.servers and self.shape == (row.nodes, row.processors):
+            return
+        self.standing.close()
+        self.shape = row.nodes, row.processors
+        if row.nodes:
+            self.start_kbroker(row.nodes, row.processors)
+
+    def has_kafka(self) -> bool:
+        return not self.options.no_peers and bool(kafka_version())
+
+    def kafka(self) -> list[Server]:
+        """Start Kafka when it is first needed. The list is empty if it does not take part."""
+        running = [each for each in self.servers if each.is_java]
+        return running or ([self.start(Kafka())] if self.has_kafka() else [])
+
+    def brokers(self) -> list[Server]:
+        return [self.kbroker, *self.kafka()]
 
 
 def disk_floor(stage: Stage, way: str = "buffered") -> Contender:
@@ -67,4 +102,4 @@ def disk_floor(stage: Stage, way: str = "buffered") -> Contender:
             f"--max-bytes={mib}M"))["bytes_per_second"]
         return {"records_per_second": rate / VALUE_BYTES, "seconds": (mib << 20) / rate}
 
-    return Contender(FLOORS[way], stage.kbroker, run)
+    return Contender(FLOORS[way], run, stage.kbroker, unit="")

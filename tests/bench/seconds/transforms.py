@@ -3,10 +3,12 @@
 import functools
 import json
 
-from loads import Figures
 from local import HERE, PYTHON
-from rows import VALUE_BYTES, Contender, Row, Stage
-from topics import topic
+from rows import Row, Stage
+from timed.clients import VALUE_BYTES
+from timed.results import Figures
+from timed.rounds import Contender
+from timed.topics import topic
 
 # The ways of transforms_inside.py, and their names in the report
 WAYS = {"transform": "transform", "pipe": "consume | produce"}
@@ -22,7 +24,7 @@ def copy(stage: Stage, way: str, size: int, rate: int, seconds: float) -> Figure
 
 
 def copiers(size: int, rate: int, stage: Stage) -> list[Contender]:
-    return [Contender(name, stage.kbroker, functools.partial(copy, stage, way, size, rate))
+    return [Contender(name, functools.partial(copy, stage, way, size, rate), stage.kbroker)
             for way, name in WAYS.items()]
 
 

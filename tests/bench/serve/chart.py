@@ -4,9 +4,9 @@ import statistics
 from collections.abc import Iterator
 
 from bars import OURS, THEIRS, WIDTH, document, number, text
-from results import Results
 from subjects import ASYNC, KAFKA, SERVE, SYNCED
-from tables import NAMES, SPEED, Line, by_partitions, ratio
+from tables import NAMES, RATES, SPEED, Line, by_partitions
+from timed.results import Results, ratio
 
 MARGIN, PANEL, LABEL, BAR, LINE = 16, 260, 84, 112, 16
 GREY, BETTER, WORSE = "#555", "#1a7f37", "#c62828"
@@ -65,7 +65,7 @@ def box(x: float, y: float, width: float, height: float, colour: str) -> str:
 def verdict(results: Results, row: str, figure: str) -> tuple[str, str]:
     """Return the words and the colour for serve against Kafka's default."""
     ratios = results.ratios(row, SERVE, KAFKA, figure)
-    if not ratios or any(results.is_behind(row, each) for each in (SERVE, KAFKA)):
+    if not ratios or any(results.is_behind(row, each, RATES[row]) for each in (SERVE, KAFKA)):
         return "", GREY
     value = statistics.median(ratios)
     if row in WORST_COUNTS:
@@ -95,7 +95,8 @@ def panel(results: Results, line: Line, x: int, y: int) -> Iterator[str]:
                box(x, y - 10, max(length, 1), 12, LEGEND[name][0]) +
                box(x + BAR - 12, y - 10, 3, 12, "white") * (shown * scale > BAR + 1) +
                box(x + low, y - 4, high - low, 1, "black") +
-               text(x + high + 5, y, "behind" if results.is_behind(row, name) else number(shown)))
+               text(x + high + 5, y,
+                    "behind" if results.is_behind(row, name, RATES[row]) else number(shown)))
     words, colour = verdict(results, row, figure)
     yield text(x - LABEL, y + LINE, words, f'fill="{colour}" font-size="12" font-weight="bold"')
 

@@ -13,9 +13,9 @@ from functools import partial
 
 from bench_lib import BUILD, call
 from network import Host, in_namespace
-from servers import DATA, PATIENCE, Kafka, Server
 from subjects import Served
-from usage import family
+from timed.servers import DATA, PATIENCE, Kafka, Server
+from timed.usage import family
 from wire import describe_topic
 
 REPLICAS = f"{BUILD}/tools/tests/kbroker-replicas"
@@ -31,7 +31,7 @@ class ServedNode(Served):
         self.argv = [*command, "--json", f"--data={self.folder}/data", "--web-port=0",
                      f"--cluster={address}", f"--bind={address}", f"--port={PORT}"]
 
-    def target(self, durable: bool) -> str:
+    def target(self) -> str:
         return f"{self.address}:{PORT}"
 
     def wait_until_started(self) -> None:
@@ -47,7 +47,7 @@ class KafkaNode(Kafka):
         self.address = host.address
         super().__init__(f"kafka-{host.id}", {
             "node.id": host.id, "replica.socket.receive.buffer.bytes": -1,
-            "listeners": f"PLAINTEXT://{self.target(False)},"
+            "listeners": f"PLAINTEXT://{self.target()},"
                          f"CONTROLLER://{host.address}:{CONTROLLER_PORT}",
             "controller.quorum.voters": ",".join(f"{each.id}@{each.address}:{CONTROLLER_PORT}"
                                                  for each in hosts)})
@@ -65,7 +65,7 @@ class FloorNode(Server):
     def wait_until_started(self) -> None:
         self.wait_until(lambda: socket.create_connection((self.address, PORT)).close())
 
-    def target(self, durable: bool) -> str:
+    def target(self) -> str:
         return f"{self.address}:{PORT}"
 
 
@@ -134,8 +134,8 @@ class Cluster(Server):
     def members(self) -> Sequence[Server]:
         return self.nodes
 
-    def target(self, durable: bool) -> str:
-        return self.nodes[0].target(durable)
+    def target(self) -> str:
+        return self.nodes[0].target()
 
     def wait_until_deleted(self, topic: str) -> None:
         for node in self.nodes:

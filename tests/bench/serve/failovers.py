@@ -10,12 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 from clusters import NODES, Cluster, kill
 from device_lib import batch
 from listener_client import Connection
-from loads import Figures
-from rows import VALUE_BYTES
-from servers import PATIENCE, Server
 from subjects import Subject
-from timing import Run
-from topics import delete_topic
+from timed.clients import VALUE_BYTES
+from timed.results import Figures
+from timed.rounds import Run
+from timed.servers import PATIENCE, Server
+from timed.topics import delete_topic
 from wire import NOT_READY, describe_topic
 
 # A writer rests so long after each record, and after each failure.
@@ -90,8 +90,8 @@ def pause(cluster: Cluster, topic: str, number: int, end: Callable[[Server], Non
         futures = [pool.submit(each.write, done) for each in writers]
         try:
             let_write()
-            if node.target(False) not in describe_topic(informant, topic).leaders.values():
-                raise SystemExit(f"{node.target(False)} leads no partition of a new topic")
+            if node.target() not in describe_topic(informant, topic).leaders.values():
+                raise SystemExit(f"{node.target()} leads no partition of a new topic")
             ended = time.monotonic()
             end(node)
             let_write()

@@ -14,11 +14,12 @@ import tempfile
 import time
 from typing import IO
 
-from field import RATE
-from loads import Figures
-from servers import DATA
 from subjects import LOOPBACK
-from timing import TICK, Run, beside_deletion, latencies, throughput
+from timed.clients import RATE
+from timed.results import Figures
+from timed.rounds import Run
+from timed.servers import DATA
+from timing import TICK, beside_deletion, latencies, throughput
 from wire import MIB, receive
 
 # A record with its key and its framing in a batch

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from bench_lib import BUILD, call
 from network import BRIDGE, CLONE_NEWNET, Host, add_bridge, in_namespace, ip, libc
-from servers import PATIENCE, Processes
+from timed.servers import PATIENCE, Processes
 
 DELAY = f"{BUILD}/tools/tests/kbroker-delay"
 # Nodes that are apart have so much more in each round trip.

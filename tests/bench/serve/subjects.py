@@ -14,16 +14,16 @@ import subprocess
 import tempfile
 
 from bench_lib import call
-from servers import CERTIFICATE, DATA, KEY, LOGS, PATIENCE, Kafka, Server
-from topics import create_topic, delete_topic
-from usage import family
+from timed.servers import CERTIFICATE, DATA, KEY, LOGS, PATIENCE, Kafka, Kernel, Server
+from timed.topics import create_topic, delete_topic
+from timed.usage import family
 
 SERVE, TEMPORARY, KAFKA, SYNCED, FLOOR = "serve", "temporary", "kafka", "synced", "floor"
 ASYNC = "async"
 LOOPBACK = "127.0.0.1"
 
 
-class Served(Server):
+class Served(Kernel):
     """A kbroker-serve with a new directory. The command is the launcher with its options."""
     name = "kbroker-serve"
 
@@ -57,7 +57,7 @@ class Served(Server):
         self.ports = {each["protocol"]: each["bootstrap_servers"].rpartition(":")[2]
                       for each in ready["listeners"]}
 
-    def target(self, durable: bool) -> str:
+    def target(self) -> str:
         return f"{LOOPBACK}:{self.ports['PLAINTEXT']}"
 
     def tls_target(self) -> str:
@@ -66,9 +66,6 @@ class Served(Server):
     def shell(self, script: str) -> str:
         return call([self.argv[0], "exec", "--data", self.data, "bash", "-c", script], input="",
                     timeout=PATIENCE)
-
-    def kernel_symbols(self) -> str:
-        return self.shell("cat /proc/kallsyms")
 
     def __exit__(self, error: object = None, *_: object) -> None:
         try:
@@ -101,11 +98,6 @@ def launcher(text: str) -> tuple[str, list[str]]:
     if not (path := shutil.which(program)):
         raise argparse.ArgumentTypeError(f"{program} is not a program")
     return name, [os.path.abspath(path), *words]
-
-
-def served_in(server: Server | None) -> list[Served]:
-    """Return the launchers of a broker or cluster."""
-    return [each for each in server.members() if isinstance(each, Served)] if server else []
 
 
 @dataclasses.dataclass(frozen=True)

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The tables of the results, for the terminal and for the manual."""
-import statistics
 import textwrap
-from collections.abc import Callable
 
 from bars import number
 from bench_lib import markup, print_table
-from results import Results
 from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY
+from timed.results import Results, Table, cell, compact, ratio
+from workloads import ROWS
 
-Table = list[list[str]]
 # A line of a table has a title, a row and a figure.
 Line = tuple[str, str, str]
 
@@ -18,6 +16,7 @@ NAMES = {SERVE: "serve", ASYNC: "async", TEMPORARY: "temporary", KAFKA: "Kafka",
 PAIRS = [(SERVE, KAFKA), (SERVE, SYNCED), (SERVE, FLOOR), (ASYNC, KAFKA), (TEMPORARY, KAFKA),
          (TEMPORARY, FLOOR)]
 SPEED = "records_per_second"
+RATES = {row.name: row.rate for row in ROWS}
 
 
 def by_partitions(title: str, row: str, figure: str) -> list[Line]:
@@ -69,24 +68,6 @@ TABLES = {
 }
 
 
-def ratio(value: float) -> str:
-    if value < 0.01:
-        return f"{value:.3f}"
-    return f"{value:.2f}" if value < 10 else f"{value:.0f}"
-
-
-def cell(values: list[float], show: Callable[[float], str]) -> str:
-    if len(values) < 2:
-        return "".join(map(show, values))
-    return f"{show(statistics.median(values))} ({show(min(values))}-{show(max(values))})"
-
-
-def compact(table: Table) -> Table:
-    """Leave out the lines and columns that have no figure."""
-    columns = [each for each in zip(*(line for line in table if any(line[1:]))) if any(each[1:])]
-    return [list(line) for line in zip(*columns)]
-
-
 def tables(results: Results, name: str, added: list[str]) -> list[Table]:
     """Return the figures and their ratios. The added subjects are those of --launcher."""
     heading, lines = TABLES[name]
@@ -97,7 +78,7 @@ def tables(results: Results, name: str, added: list[str]) -> list[Table]:
     figures = [[heading, *names.values()]]
     ratios = [["Ratio", *(f"{names[ours]} / {names[theirs]}" for ours, theirs in pairs)]]
     for title, row, figure in lines:
-        behind = {each for each in names if results.is_behind(row, each)}
+        behind = {each for each in names if results.is_behind(row, each, RATES[row])}
         cells = {each: cell(results.values(row, each, figure), number) for each in names}
         figures.append([title, *(text + " (behind)" if text and each in behind else text
                                  for each, text in cells.items())])

@@ -6,11 +6,9 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from loads import Figures
-from servers import DATA
+from timed.results import Figures
+from timed.servers import DATA
 
-# A run takes its length in seconds.
-Run = Callable[[float], Figures]
 TICK = 0.001
 FREEING_SECONDS = 60
 

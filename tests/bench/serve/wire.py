@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from device_lib import batch
 from listener_client import FETCH, Connection, array, string
-from rows import VALUE_BYTES
-from servers import CERTIFICATE, PATIENCE, Server
+from timed.clients import VALUE_BYTES
+from timed.servers import CERTIFICATE, PATIENCE, Server
 
 MIB, METADATA = 1 << 20, 3
 # A batch's header, up to the offset of its last record
@@ -20,7 +20,7 @@ NOT_READY = 3, 5, 6
 
 
 def connect(server: Server, tls: bool = False) -> Connection:
-    host, port = (server.tls_target() if tls else server.target(False)).split(":")
+    host, port = (server.tls_target() if tls else server.target()).split(":")
     link = Connection((host, int(port)), None)
     link.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if tls:

@@ -9,17 +9,17 @@ from functools import partial
 
 import floors
 from bench_lib import TOP, call
-from clients import LIGHT, Meter, lead_in_ms, run_light, run_marked
 from clusters import NODES, kill
 from failovers import failover, terminate
-from field import RATE
-from loads import Figures, first_round
-from quiet import wait_until_idle, write_back
-from rows import VALUE_BYTES
-from servers import CACHE, CERTIFICATE, Server
 from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
-from timing import Run, beside_deletion, throughput
-from topics import create_topic, delete_topic
+from timed.clients import (LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in_ms, run_light,
+                           run_marked)
+from timed.results import Figures
+from timed.rounds import Run
+from timed.servers import CACHE, CERTIFICATE, Server
+from timed.topics import create_topic, delete_topic
+from timed.usage import wait_until_idle, write_back
+from timing import beside_deletion, throughput
 from wire import MIB, Fetcher, Writer, connect
 
 CONFLUENT = f"{CACHE}/confluent-kafka"
@@ -39,7 +39,7 @@ def topic_words(subject: Subject, topic: str, partitions: int) -> list[str]:
 def fill(subject: Subject, topic: str, partitions: int, size: int, *more: str) -> int:
     """Write that many bytes, and return the number of records."""
     return int(first_round(call(
-        [LIGHT, "--json", "bench", "compare", subject.server.target(False), "--rounds=1",
+        [LIGHT, "--json", "bench", "compare", subject.server.target(), "--rounds=1",
          *topic_words(subject, topic, partitions), f"--size={VALUE_BYTES}", "--lead-in=0",
          "--duration=1h", f"--max-bytes={size // subject.shrink}", *more]))["produced"])
 
@@ -59,7 +59,7 @@ def keyed(partitions: int, subject: Subject, rate: int = 0, tls: bool = False,
     # Kafka syncs several files for a new partition, some of them after its first record.
     fill(subject, topic, partitions, 4 * partitions * VALUE_BYTES)
     words = ([f"SSL://{server.tls_target()}", f"--ca={CERTIFICATE}"] if tls else
-             [server.target(False)])
+             [server.target()])
     words += [*topic_words(subject, topic, partitions), f"--max-bytes={subject.room}",
               *[f"--rate={rate}"] * bool(rate), *more]
     return lambda seconds: run_light(server, seconds, *words)
@@ -112,7 +112,7 @@ def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
 def confluent(server: Server, verb: str, topic: str, *numbers: int) -> Figures:
     meter, output = run_marked(server, [
         "env", f"PYTHONPATH={CONFLUENT}", "/usr/bin/python3",
-        f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(False), topic,
+        f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(), topic,
         *map(str, numbers)])
     return meter.add_to(json.loads(output))
 

@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The processor time of the host and of its servers."""
+"""The processor time of the host and its servers, and how to bring them to rest between runs."""
 import contextlib
 import glob
+import mmap
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
-from servers import Kbroker, Server, host_disk_counters
+from timed.servers import Server, host_disk_counters, kernels_of
 
 TICKS = os.sysconf("SC_CLK_TCK")
 # Kafka is warm when its compilers take less than this share of a processor.
 WARM = 0.1
+# A broker is idle while it takes less than this share of a processor.
+IDLE = 0.1
+LOOK_SECONDS = 0.15
 
 
 def host_seconds() -> list[float]:
@@ -49,8 +53,7 @@ def family(server: Server) -> Iterator[int]:
     for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             parents[pid] = int(stat_of(pid)[1])
-    owner = server.machine if isinstance(server, Kbroker) else server
-    generation = [process.pid for process in owner.processes]
+    generation = server.roots()
     while generation:
         yield from generation
         generation = [pid for pid, parent in parents.items() if parent in generation]
@@ -74,3 +77,25 @@ def compiler_seconds(server: Server) -> float:
                 name, _, rest = stat.read().rpartition(")")
                 ticks += sum(map(int, rest.split()[11:13])) * (" CompilerThre" in name)
     return ticks / TICKS
+
+
+def write_back(server: Server | None) -> None:
+    for kernel in kernels_of(server):
+        kernel.shell("sync")
+    os.sync()
+
+
+def wait_until_idle(servers: Collection[Server], seconds: float) -> None:
+    """Wait for the brokers, Java's compilers and the host, but no longer than that."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        before = {server: processor_seconds(server) for server in servers}
+        time.sleep(LOOK_SECONDS)
+        if all(processor_seconds(each) - before[each] < IDLE * LOOK_SECONDS for each in servers):
+            break
+    settle(end - time.monotonic())
+
+
+def touch_free_memory(size: int) -> None:
+    """A virtual host may return its free pages to the hypervisor, so their next use is slow."""
+    mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()

@@ -6,7 +6,7 @@ import socket
 import struct
 from collections.abc import Iterator
 
-from servers import PATIENCE, Server
+from timed.servers import PATIENCE, Server
 
 CREATE_TOPICS, DELETE_TOPICS, VERSION = 19, 20, 3
 TIMEOUT = struct.pack(">i", PATIENCE * 1000)
@@ -20,7 +20,7 @@ def string(text: str) -> bytes:
 def ask(server: Server, key: int, name: str, rest: bytes) -> None:
     """Both requests begin with a list of topics, and both responses with a list of errors."""
     request = struct.pack(">hhihi", key, VERSION, 0, 0, 1) + string(name) + rest
-    host, port = server.target(False).split(":")
+    host, port = server.target().split(":")
     with socket.create_connection((host, int(port)), PATIENCE) as link, link.makefile("rb") as file:
         link.sendall(struct.pack(">i", len(request)) + request)
         response = file.read(int.from_bytes(file.read(4), "big"))

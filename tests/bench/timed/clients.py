@@ -1,20 +1,25 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The two clients of keyed records, and the processor time that a broker spends on their runs."""
-import glob
+"""The light client, and the processor time that a broker spends on a client's run."""
 import json
-import os
 import subprocess
 import time
 from typing import IO
 
-from bench_lib import BUILD, OUT, TOP, call
-from loads import Figures, first_round
-from rows import RUN_BYTES, VALUE_BYTES, Stage
-from servers import JARS, JAVA, LOGS, Kafka, Server
-from usage import compiler_seconds, processor_seconds, stolen_seconds
+from bench_lib import BUILD
+from timed.results import Figures
+from timed.servers import Kafka, Server
+from timed.usage import compiler_seconds, processor_seconds, stolen_seconds
 
-LIGHT, SOURCES = f"{BUILD}/tools/kbroker", f"{TOP}/tests/bench/seconds/client"
+LIGHT = f"{BUILD}/tools/kbroker"
+KEY_BYTES, VALUE_BYTES = 16, 1024
+# The usual fixed rate, in records a second
+RATE = 10_000
 LEAD_IN_SECONDS = 2
+
+
+def first_round(output: str) -> Figures:
+    """The figures in the JSON of kbroker bench compare"""
+    return dict(json.loads(output)["results"][0]["rounds"][0])
 
 
 def lead_in_ms(seconds: float) -> int:
@@ -75,38 +80,3 @@ def run_light(server: Server, seconds: float, *words: str) -> Figures:
             f"--lead-in={lead_in_ms(seconds)}ms", f"--duration={seconds * 1000:.0f}ms", *words]
     meter, output = run_marked(server, argv)
     return meter.add_to(first_round(output))
-
-
-def compile_client() -> str:
-    """Returns its class path."""
-    classes, sources = f"{OUT}/seconds-classes", glob.glob(f"{SOURCES}/*.java")
-    main, changed = f"{classes}/Client.class", max(map(os.path.getmtime, [*sources, JARS]))
-    if not os.path.exists(main) or os.path.getmtime(main) < changed:
-        call([f"{JAVA}c", "--release", "17", "-proc:none", "-d", classes, "-cp", f"{JARS}/*",
-              *sources])
-    return f"{classes}:{JARS}/*"
-
-
-class JavaClient:
-    """One JVM for all runs of a row"""
-    OPTIONS = ("-XX:+UseSerialGC", "-Xms768M", "-Xmx1G", "-Xmn384M", "-XX:+AlwaysPreTouch",
-               "-XX:+UseTransparentHugePages", "-Xlog:disable", "-Xlog:all=warning:stderr",
-               "-XX:+DisplayVMOutputToStderr", "-XX:+UnlockDiagnosticVMOptions",
-               f"-XX:CompilerDirectivesFile={SOURCES}/compilers")
-
-    def __init__(self, stage: Stage) -> None:
-        with open(f"{LOGS}/client", "ab") as log:
-            self.process = stage.stack.enter_context(subprocess.Popen(
-                [JAVA, *self.OPTIONS, "-cp", compile_client(), "Client"],
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True))
-        stage.stack.callback(self.process.kill)
-
-    def run(self, server: Server, topic: str, seconds: float) -> Figures:
-        assert self.process.stdin and self.process.stdout
-        print(server.target(False), topic, lead_in_ms(seconds), round(seconds * 1000), RUN_BYTES,
-              file=self.process.stdin, flush=True)
-        meter = Meter(server)
-        meter.follow(self.process.stdout)
-        if not (answer := self.process.stdout.readline()):
-            raise SystemExit(f"Kafka's client has failed: see {LOGS}")
-        return meter.add_to(json.loads(answer))

@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable
 
 from bench_lib import call
-from loads import Figures
-from servers import LOGS, Server
-from usage import family
+from timed.results import Figures
+from timed.servers import LOGS, Kernel, Server, kernels_of
+from timed.usage import family
 
 SAMPLES = f"{LOGS}/perf.data"
 SAMPLE = re.compile(r"^ *(.*?) +(-?\d+) +([\d.]+): +(\d+) +([0-9a-f]+) (.*)$", re.MULTILINE)
@@ -20,9 +20,9 @@ INSIDE, BENEATH, OTHERS = "kbroker's kernel", "the host, for kbroker's threads",
 LINES = {INSIDE: 50, BENEATH: 30, OTHERS: 10}
 
 
-def symbols_of(server: Server) -> list[tuple[int, str]]:
+def symbols_of(kernel: Kernel) -> list[tuple[int, str]]:
     return sorted((int(words[0], 16), " ".join(words[2:]))
-                  for words in map(str.split, server.kernel_symbols().splitlines()))
+                  for words in map(str.split, kernel.shell("cat /proc/kallsyms").splitlines()))
 
 
 def profile(server: Server, title: str, unit: str, measure: Callable[[], Figures]) -> Figures:
@@ -31,7 +31,7 @@ def profile(server: Server, title: str, unit: str, measure: Callable[[], Figures
     The figures of the run must have "ended", "seconds" and "UNITs_per_second", unless the unit is
     "second". The nodes of a cluster are added up.
     """
-    kernels = {node: symbols_of(node) for node in server.members()}
+    kernels = {node: symbols_of(node) for node in kernels_of(server)}
     with subprocess.Popen(["perf", "record", "-qaBN", "-F", "1999", "-e", "cpu-clock",
                            "-k", "realtime", "-o", SAMPLES]) as perf:
         try:

@@ -1,38 +1,57 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The saved figures of every round, and the conditions under which they were measured."""
+"""The figures of every round and their conditions: how they are saved, loaded and shown."""
 import dataclasses
 import json
 import os
 import statistics
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from bars import number
-from loads import Figures
-from quiet import IDLE
-from usage import WARM
-from workloads import ROWS
+from timed.usage import IDLE, WARM
 
+Table = list[list[str]]
+Figures = dict[str, float]
 # The figures of one round, by the names of the subjects
 Round = dict[str, Figures]
 
 # The figures that are saved, with the name and the size of the unit in which they are shown
 FIGURES = {"records_per_second": ("thousand/s", 1000), "p50_us": ("ms median", 1000),
-           "p99_us": ("ms p99", 1000), "max_us": ("ms max", 1000), "cpu_us": ("µs CPU", 1),
+           "p99_us": ("ms p99", 1000), "tail_us": ("ms p99.9", 1000),
+           "max_us": ("ms max", 1000), "cpu_us": ("µs CPU", 1),
            "own_processors": ("% client", 0.01), "bytes_per_byte": ("bytes/byte", 1),
            "flushes_per_record": ("flushes/1,000", 0.001), "mib": ("MiB", 1),
            "segments_per_record": ("segments", 1), "processors": ("% CPU", 0.01),
            "compiling": ("% JIT", 0.01), "others": ("% others", 0.01),
+           "early_mib": ("MiB early", 1), "loaded_mib": ("MiB after loads", 1),
+           "bytes_per_second": ("MB/s", 1e6), "start_s": ("s to start", 1),
            "stolen": ("% stolen", 0.01), "seconds": ("s", 1)}
 # A median above this share of a processor is reported with the results.
 DISTURBANCES = {"compiling": (WARM, "Java's compilers"), "others": (IDLE, "The other brokers"),
                 "stolen": (0.2, "The hypervisor")}
-RATES = {row.name: row.rate for row in ROWS}
 
 
 def describe(run: Figures) -> str:
     return ", ".join(f"{number(run[figure] / size)} {unit}"
                      for figure, (unit, size) in FIGURES.items()
                      if (run.get(figure) or 0) > size / 1000)
+
+
+def ratio(value: float) -> str:
+    if value < 0.01:
+        return f"{value:.3f}"
+    return f"{value:.2f}" if value < 10 else f"{value:.0f}"
+
+
+def cell(values: list[float], show: Callable[[float], str]) -> str:
+    if len(values) < 2:
+        return "".join(map(show, values))
+    return f"{show(statistics.median(values))} ({show(min(values))}-{show(max(values))})"
+
+
+def compact(table: Table) -> Table:
+    """Leave out the lines and columns that have no figure."""
+    columns = [each for each in zip(*(line for line in table if any(line[1:]))) if any(each[1:])]
+    return [list(line) for line in zip(*columns)]
 
 
 @dataclasses.dataclass
@@ -58,10 +77,10 @@ class Results:
         pairs = zip(self.values(row, ours, figure), self.values(row, theirs, figure))
         return [our / their for our, their in pairs if their]
 
-    def is_behind(self, row: str, subject: str) -> bool:
+    def is_behind(self, row: str, subject: str, rate: int) -> bool:
         """A subject that misses a fixed rate has a backlog rather than a latency."""
         rates = self.values(row, subject, "records_per_second")
-        return bool(rates) and statistics.median(rates) * 1000 < 0.95 * RATES[row]
+        return bool(rates) and statistics.median(rates) * 1000 < 0.95 * rate
 
     def warnings(self) -> Iterator[str]:
         for figure, (limit, cause) in DISTURBANCES.items():

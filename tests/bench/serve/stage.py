@@ -1,42 +1,29 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Starts and warms up the subjects of each row, and lets them take turns."""
+"""Starts the brokers that each row needs, and prepares its subjects for the rounds."""
 import argparse
 import contextlib
-import dataclasses
 import itertools
 import shlex
 import time
-from collections.abc import Callable
 from functools import partial
 
 from bench_lib import say
 from clusters import Cluster, FloorCluster, KafkaCluster, ServedCluster
-from field import KEY_BYTES
 from links import apart
-from loads import Figures, touch_free_memory
-from profiles import profile
-from quiet import wait_until_idle, write_back
-from results import FIGURES, Round, describe
-from rows import VALUE_BYTES
-from servers import Server, host_disk_counters
-from subjects import ASYNC, FLOOR, KAFKA, SYNCED, LocalKafka, Served, Subject, served_in
-from timing import Run
-from usage import WARM, processor_seconds
+from subjects import ASYNC, FLOOR, KAFKA, SYNCED, LocalKafka, Served, Subject
+from timed.results import Figures, Round, describe
+from timed.rounds import WARM_UP_SECONDS, Contender, Rounds, Run
+from timed.servers import Server, kernels_of
 from workloads import CLUSTER_WARM_UP, WARM_UP, Row, grow_journal, start
 
 # The runs of a row share this part of kbroker-serve's default disk. Their lead-ins add a fifth.
 # A cluster gets half of it, because the host stores it three times.
 ROW_BYTES = 5 << 30
-WARM_UP_SECONDS = 2
 
 
-@dataclasses.dataclass
-class Contender:
-    """A subject that is ready to run. "written" is the number of bytes that its last run wrote."""
-    name: str
-    run: Run
-    server: Server | None = None
-    written: int = 0
+def count_segments(cluster: Cluster, run: Run, seconds: float) -> Figures:
+    before, found = cluster.segments(), run(seconds)
+    return found | {"segments_per_record": (cluster.segments() - before) / found["produced"]}
 
 
 class Bench:
@@ -98,60 +85,17 @@ class Bench:
         if not row.prepare:
             return Contender(name, partial(start, partial(self.make, row, name)))
         server = self.server(row, name, stack)
-        if (row.grows_journal and self.options.warm_up and served_in(server) and
+        if (row.grows_journal and self.options.warm_up and kernels_of(server) and
                 not name.endswith(ASYNC) and server not in self.grown):
             with contextlib.ExitStack() as growing:
                 grow_journal(self.subject(name, server, growing))
             self.grown.add(server)
-        return Contender(name, row.prepare(self.subject(name, server, stack)), server)
-
-    def warm_up(self, row: Row, each: Contender, seconds: float) -> None:
-        """A broker's first run does not count. Kafka repeats it until its compilers rest."""
-        end = time.monotonic() + self.options.warm_up / 4
-        while each.server and row.warms_up and time.monotonic() < end:
-            found = each.run(min(seconds, WARM_UP_SECONDS))
-            each.written = round(found["records_per_second"] * seconds * VALUE_BYTES *
-                                 each.server.replicas)
-            say(f"{row.name}, warm-up, {each.name}: {describe(found)}")
-            if found.get("compiling", 0) < WARM:
-                break
-        write_back(each.server)
-
-    def run_once(self, row: Row, title: str, each: Contender, servers: set[Server],
-                 seconds: float) -> Figures:
-        def others() -> float:
-            return sum(map(processor_seconds, servers - {each.server}))
-
-        def run_and_count() -> Figures:
-            if not (isinstance(each.server, Cluster) and row.unit == "record"):
-                return each.run(seconds)
-            before, found = each.server.segments(), each.run(seconds)
-            found["segments_per_record"] = (each.server.segments() - before) / found["produced"]
-            return found
-
-        run: Callable[[], Figures] = run_and_count
-        if self.options.profile and row.unit and each.server and served_in(each.server):
-            run = partial(profile, each.server, title, row.unit, run)
-        wait_until_idle(servers, 3 * seconds)
-        if each.server and each.written:
-            touch_free_memory(min(each.written * 3 // 2, each.server.replicas << 30))
-        disks, used, began = host_disk_counters(), others(), time.monotonic()
-        found = run()
-        found["others"] = max(others() - used, 0) / (time.monotonic() - began)
-        for launcher in served_in(each.server) if self.options.after else []:
-            print(launcher.shell(self.options.after), end="", flush=True)
-        flushes = host_disk_counters().flushes - disks.flushes
-        write_back(each.server)
-        each.written = host_disk_counters().bytes - disks.bytes
-        if records := found.get("produced"):
-            found["bytes_per_byte"] = each.written / records / (KEY_BYTES + VALUE_BYTES)
-            found["flushes_per_record"] = flushes / records
-        say(f"{title}: {describe(found)}")
-        return {key: float(f"{found[key]:.5g}") for key in FIGURES if found.get(key) is not None}
+        run = row.prepare(self.subject(name, server, stack))
+        if isinstance(server, Cluster) and row.unit == "record":
+            run = partial(count_segments, server, run)
+        return Contender(name, run, server, row.unit)
 
     def compare(self, row: Row, names: list[str]) -> list[Round]:
-        """Each round begins with another subject."""
-        seconds, rounds = self.options.seconds or row.seconds, []
         self.stop_unfit(row)
         with contextlib.ExitStack() as stack:
             contenders = [self.contender(row, name, stack) for name in names]
@@ -160,11 +104,8 @@ class Bench:
                 if row.is_apart and isinstance(server, Cluster):
                     stack.enter_context(apart(server.hosts))
             servers |= set(self.standing.values())
+            rounds = Rounds(row.name, servers, self.options.seconds or row.seconds, self.options)
             for each in contenders:
-                self.warm_up(row, each, seconds)
-            for number in range(1, self.options.rounds + 1):
-                rounds.append({each.name: self.run_once(
-                    row, f"{row.name}, round {number}, {each.name}", each, servers, seconds)
-                    for each in contenders})
-                contenders.append(contenders.pop(0))
-        return rounds
+                rounds.warm_up(each, self.options.warm_up / 4 if row.warms_up else 0)
+            found = rounds.take_turns(contenders, self.options.rounds)
+        return found
