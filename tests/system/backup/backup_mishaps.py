@@ -175,7 +175,7 @@ def unmounted():
     equal("a prune is no loss", (call(*timed).stderr, "backups" in attention()), ("", False))
     note, = pathlib.Path(NOTES).iterdir()
     note.write_bytes(note.read_bytes().replace(b"86400000", b"96400000"))
-    say(f"{note} is damaged" in attention(), "top shows a damaged note")
+    say(f"{note} is corrupt" in attention(), "top shows a damaged note")
     ends_with("the next backup replaces it", 0, timed, f"{note} is corrupt")
     equal("and the place is watched again", len(as_json("top")["backups"]), 1)
 

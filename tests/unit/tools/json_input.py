@@ -62,7 +62,7 @@ gives("a log's dump", dump({}, {"transactional": True, "committed": False}, {"tr
 for line, pattern in (
     (b"text", "is a JSON object"), (b'{"payload": "a"', "not closed before the next"), (b'{"payload": "a', "ends within a string"),
     (b'{"payload": "a",}', "not valid JSON"), (b"{'payload': 'a'}", "not valid JSON"), (b'{"payload": "a", "payload": "b"}', "duplicate"),
-    (b'{"key": "a"}', "no payload"), (b'{"payload": "a", "Key\\u001b": "b"}', r'no "Key\?"'), (b'{"payload": {"a": 1}}', "tojson"),
+    (b'{"key": "a"}', "no payload"), (b'{"payload": "a", "Key\\u001b": "b"}', r'cannot have "Key\?"'), (b'{"payload": {"a": 1}}', "tojson"),
     (b'{"payload": "a", "payload_base64": ""}', "has both"), (b'{"payload_base64": "a!"}', "not base64"),
     (b'{"payload_base64": "YQ"}', "not base64"), (b'{"payload": "caf\xe9"}', "not UTF-8"), (b'{"payload": "", "ts": "1"}', "milliseconds"),
     (b'{"payload": "", "ts": 1700000000.5}', "milliseconds"),

@@ -399,7 +399,7 @@ def small_files():
         crc = crc32c(b"the last one")
         (TOP / "users.required").write_bytes(struct.pack(">III", crc, 1, crc ^ 1 ^ 0xFFFFFFFF))
         expect(f"{name} .users is left", repair("--yes"), 1, "--accept-loss users")
-        case("until that is accepted", r"\.users is dam", without(), 9, "--accept-loss", "users")
+        case("until that is accepted", r"\.users is corrupt", without(), 9, "--accept-loss", "users")
         equal("its whole lines stay", (TOP / ".users").read_text(), users)
 
 
