@@ -176,7 +176,7 @@ static void print_banner(const struct ks_plan *plan, const struct ks_frame *read
 	if (!is_open)
 		return;
 	printf("\n%s can produce and consume there, without a password.\n",
-	       is_public ? "Everybody who reaches this machine" : "Every user of this machine");
+	       is_public ? "Anyone who can reach this machine" : "Every user of this machine");
 }
 
 void ks_announce(const struct ks_plan *plan, const struct ks_frame *ready, bool by_port,
@@ -189,8 +189,9 @@ void ks_announce(const struct ks_plan *plan, const struct ks_frame *ready, bool 
 	queue_status(plan, token, by_port, true);
 	queue_status(plan, token, by_port, false);
 	if (ks_is_public(&plan->web))
-		kb_warn("other machines can reach the web page on port %d, which is not encrypted",
-			plan->web_port);
+		kb_warn_hint("outside a private network, use a proxy with TLS, or --no-web",
+			     "other machines can reach the web page on port %d, %s",
+			     plan->web_port, "which is not encrypted");
 	/* The token stays out of a service's log. */
 	if (systemd >= 0)
 		token = NULL;

@@ -90,7 +90,7 @@ static void stop(struct launcher *l)
 	ks_probes_stopping();
 	/* A repair is not interrupted; ready() comes back here. */
 	if (l->phase == STARTING && kb_opt_has("fsck")) {
-		kb_remark("the broker stops after the repair; another signal stops it at once");
+		kb_remark("the broker stops after the repair; another signal stops it immediately");
 		return;
 	}
 	/* A member that serves clients already is ready within seconds; ready() comes back here. */
@@ -132,7 +132,7 @@ static void lost(struct launcher *l, const char *how)
 		hint = kb_asprintf("%s/kernel.log has its messages%s", l->plan.data,
 				   l->phase == STARTING ? "" :
 				   "; the next start recovers the logs");
-	end(l, kb_fail(0, hint, "the broker has ended unexpectedly (%s)", how));
+	end(l, kb_fail(0, hint, "the broker exited unexpectedly (%s)", how));
 }
 
 /* Returns false if KVM is not on trial, or if the guest has booted with it after all. */
@@ -143,7 +143,7 @@ static bool give_up_kvm(struct launcher *l, const char *how)
 	if (!l->machine.qemu.tries_kvm)
 		return false;
 	kb_warn("the guest does not boot with KVM (%s), so it is emulated; %s", how,
-		"KBROKER_ACCEL=kvm or tcg chooses one");
+		"set KBROKER_ACCEL to kvm or tcg to choose");
 	if (ks_machine_emulate(&l->machine, &l->plan))
 		end(l, KB_REFUSED);
 	l->console.has_panicked = false;
@@ -211,7 +211,7 @@ static void reap(struct launcher *l)
 	while (l->phase != ENDED && !waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) &&
 	       child.si_pid) {
 		if (child.si_pid == l->machine.kernel &&
-		    give_up_kvm(l, "QEMU has ended, and kernel.log says why"))
+		    give_up_kvm(l, "QEMU exited; 'kbroker-serve logs' shows why"))
 			continue;
 		if (ks_machine_has(&l->machine, child.si_pid)) {
 			lost(l, child.si_code == CLD_EXITED ? "its kernel has stopped" :
@@ -229,7 +229,7 @@ static void log_signal(const struct launcher *l, const struct signalfd_siginfo *
 {
 	if (info->ssi_signo == SIGHUP && info->ssi_code == SI_KERNEL)
 		dprintf(l->console.log, "kbroker-serve: stopping for SIGHUP, %s\n",
-			"because its terminal or its shell has gone; nohup prevents this");
+			"because its terminal or shell was closed; nohup prevents this");
 	else
 		dprintf(l->console.log, "kbroker-serve: stopping for signal %u from process %u\n",
 			info->ssi_signo, info->ssi_pid);
@@ -248,7 +248,7 @@ static void take_signal(struct launcher *l, int signals)
 	if (l->signalled_ms) {
 		if (kb_mono_ms() - l->signalled_ms > SAME_SIGNAL_MS && info.ssi_signo != SIGHUP)
 			end(l, kb_fail(0, NULL,
-				       "the power was cut; the next start recovers the logs"));
+				       "the broker was killed; the next start recovers the logs"));
 		return;
 	}
 	l->signalled_ms = kb_mono_ms();
@@ -263,7 +263,7 @@ static void take_signal(struct launcher *l, int signals)
 		l->status = 128 + info.ssi_signo;
 	stop(l);
 	if (l->phase == STOPPING)
-		kb_note("\nStopping. Another Ctrl-C cuts the power.");
+		kb_note("\nStopping. Press Ctrl-C again to kill the broker.");
 }
 
 /* Signals that nohup and background jobs ignore stay so. */
@@ -339,7 +339,7 @@ static void exited(struct launcher *l, bool failed)
 	if (l->phase == STARTING)
 		end(l, kb_fail(0, NULL, "the broker could not start"));
 	else if (failed)
-		end(l, kb_fail(0, "the next start recovers the logs", "the stop was not clean"));
+		end(l, kb_fail(0, "the next start recovers the logs", "the shutdown was not clean"));
 	else if (!l->argv && !kb.quiet && !kb.json)
 		dprintf(STDOUT_FILENO, "kbroker has stopped cleanly. Its data stays in %s.\n",
 			l->plan.data);
@@ -438,7 +438,7 @@ static void supervise(struct launcher *l, int signals)
 			take_frame(l);
 		tell_time(l);
 		if (l->phase == STARTING && kb_mono_ms() > kvm_ms)
-			give_up_kvm(l, "it is silent for too long");
+			give_up_kvm(l, "it did not respond in time");
 		if (l->phase != ENDED && l->console.has_halted && !give_up_kvm(l, "KVM has failed"))
 			lost(l, "KVM has failed");
 		if (l->phase == STARTING && !l->has_peers && kb_mono_ms() > slow_ms) {

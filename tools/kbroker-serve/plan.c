@@ -201,7 +201,7 @@ int ks_plan_read(struct ks_plan *plan)
 	};
 
 	if (kb.broker)
-		return kb_usage("--broker has no use here; --data chooses a broker");
+		return kb_usage("--broker cannot be used here; select a broker with --data");
 	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
 		if (kb_opt_has(flags[i]))
 			ks_control_set(flags[i], "1");

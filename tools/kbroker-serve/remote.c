@@ -67,9 +67,12 @@ static int check_lasting(const struct ks_plan *plan, const char *path)
 		return KB_OK;
 	if (!ks_volume_lasts(path))
 		return kb_fail(EINVAL, "mount a volume there, or use S3",
-			       OPTION ": %s is on no volume, and is lost with the container", path);
+			       OPTION ": %s is not on a volume, so it is lost with the container",
+			       path);
 	if (!statfs(path, &fs) && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
-		kb_warn("%s is in memory, so a reboot loses the records of tiered topics", path);
+		kb_warn_hint("to keep them, use a directory on a disk, or S3",
+			     "%s is in memory, so a reboot loses the records of tiered topics",
+			     path);
 	if (plan->cluster.host)
 		kb_remark("all nodes must see the same files in %s, as on a network share", path);
 	return KB_OK;
@@ -88,7 +91,9 @@ static int share_directory(struct ks_plan *plan)
 		if (!path || errno != EROFS)
 			return kb_fail(errno, NULL, OPTION ": user %u cannot write to %s: %s",
 				       geteuid(), place, strerror(errno));
-		kb_warn("%s is read-only, so new records of tiered topics stay on the disk", path);
+		kb_warn_hint("make it writable, and restart the broker",
+			     "%s is read-only, so new records of tiered topics stay on the disk",
+			     path);
 	}
 	if (ks_plan_is_hidden(path))
 		return kb_fail(EINVAL, "choose another directory",
@@ -109,14 +114,14 @@ static int choose_place(void)
 	place = ks_option("remote-storage", "KBROKER_SERVE_REMOTE_STORAGE");
 	config = config ? strchr(config, '=') + 1 : "";
 	if (*config && place && strcmp(config, place))
-		return kb_usage(OPTION " and " KS_LOCATION " name different places");
+		return kb_usage(OPTION " and " KS_LOCATION " name different locations");
 	place = *config ? config : place;
 	if (!place)
 		return KB_OK;
 	/* The broker trims the config too. */
 	place = kt_trim(kb_strdup(place), " \t\r\n");
 	if (!*place || (strstr(place, "://") && !ks_path_is_s3(place)))
-		return kb_usage(OPTION " takes a directory, or s3://BUCKET/PREFIX");
+		return kb_usage(OPTION " must be a directory or s3://BUCKET/PREFIX");
 	place = ks_expand_home(place);
 	return KB_OK;
 }

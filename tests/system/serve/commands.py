@@ -111,13 +111,13 @@ def paths(broker):
     for words in ("backup /tmp/backup", "backup backup", "backup list backup", "restore backup",
                   "backup mine/../backup", "backup mine2", "backup /var/lib/kbroker/../x",
                   "produce t file", "produce t /etc/passwd", "produce t mine/file mine/out",
-                  "log dump file", "log compare mine .", "report", "report /tmp/report",
-                  "report -", "bench report", "bench produce t --plot=plot", "selftest -d/tmp",
+                  "log dump file", "log compare mine .",
+                  "bench report", "bench produce t --plot=plot", "selftest -d/tmp",
                   "cluster rebalance --file file", "broker restart --config file",
                   "listener add :9093 --tls --certificate file", "consume t --history backup",
                   "backup s3://bucket --key-file file"):
         ends(f"{words} is refused", call(*words.split()), 1, UNSHARED)
-    ends("so is a dangling link", call("report", "mine/dangling"), 1, "cannot follow")
+    ends("so is a dangling link", call("backup", "mine/dangling"), 1, "cannot follow")
     for program in ("cat", "./file"):
         ends(f"and the program {program}", call("work", "t", program), 1, "--host-files")
     for path, cwd in (("mine/file", "."), ("link/file", "."), ("../mine/file", "bin")):

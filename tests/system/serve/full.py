@@ -51,7 +51,7 @@ def reserve():
         ledger.check("the broker stops and starts within the reserve")
         broker.sh("kbroker topic alter old --config retention.ms=1 --config file.delete.delay.ms=0")
         broker.sh("kbroker broker alter --config log.retention.check.interval.ms=1000")
-        broker.says("has room again")
+        broker.says("has free space again")
         say(comes_true(lambda: not ledger.write(), PATIENCE), "retention makes room for writers")
         ledger.check("nothing is lost")
 

@@ -91,7 +91,7 @@ def refused_seccomp():
             os.execvp("kbroker-serve", ["kbroker-serve", "--temporary", "--", "true"])"""
         ends(f"a filter that answers seccomp() with {error} is named, with the remedy",
              call("-Bc", script, program=[sys.executable], cwd=Path(__file__).parent),
-             1, "refuses the system call seccomp.*\n.*seccomp profile")
+             1, "blocks the seccomp system call.*\n.*seccomp profile")
 
 
 def sockets():

@@ -35,7 +35,7 @@ def refusals():
     ends("another machine's controller makes no lone broker",
          call(env={"KBROKER_SERVE_ENV": "1",
                    "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "192.0.2.1:9093"}),
-         1, "none of the voters")
+         1, "not among the voters")
 
 
 def leaders_told(client):

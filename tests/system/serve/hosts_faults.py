@@ -134,7 +134,7 @@ def rekey():
     node.ready()
     token = node.exec("kbroker", "cluster", "rekey", "--new")[1].split()[-1]
     node.launcher.end(signal.SIGTERM)
-    ends("a replaced token is refused", node.start(peers="kafka1").end(), 1, "another secret")
+    ends("a replaced token is refused", node.start(peers="kafka1").end(), 1, "secret differs")
     node.token = token
     node.start(peers="kafka1")
     node.ready()

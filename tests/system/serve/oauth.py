@@ -27,7 +27,7 @@ def from_file():
              1, "the provider has 'new'")
         broker.sh("""printf '#!/bin/sh\\nkill -9 $$' >/tmp/dies; chmod +x /tmp/dies
             mount --bind /tmp/dies $(type -P kbroker-tokend); kill -9 $(pidof kbroker-tokend)""")
-        broker.says("kbroker-tokend does not return yet")
+        broker.says("kbroker-tokend could not be restarted")
         broker.sh("umount -l $(type -P kbroker-tokend)")
         say(gets(NEW, "accepted"), "a killed daemon returns, also if its first start is killed")
 

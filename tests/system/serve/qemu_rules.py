@@ -41,7 +41,7 @@ def accelerator():
     said = start(accel="")[2]
     say("can finish" in said and "KVM" not in said, "without /dev/kvm, it emulates at once", said)
     write("dev/kvm", "")
-    for how, words in (("has ended", ()), ("is silent", ("--memory", "200M"))):
+    for how, words in (("exited", ()), ("did not respond", ("--memory", "200M"))):
         ends(f"emulation takes over if QEMU with KVM {how}", start(*words, accel=""), 1,
              f"(?s)does not boot with KVM.*{how}.*can finish")
     equal("it does not if KVM is required", can(accel="kvm"), [])

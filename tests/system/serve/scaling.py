@@ -135,7 +135,7 @@ def large():
     before = partitions(zero)
     ends("a removal is checked as a whole", shrink(token, names(2)), 1, "topic 't' has 3 replicas")
     ends("a name that is no member does not count", shrink(token, f"{names(2)},192.0.2.254"), 1,
-         "(?s)192.0.2.254:9094 is no member.*has 3 replicas")
+         "(?s)192.0.2.254:9094 is not a member.*has 3 replicas")
     ends("a dry run names the nodes", shrink(token, names(3), "--dry-run"), 0,
          r"node 3 at kafka3:9094 would leave\nnode 4 ")
     equal("none of these changes anything", [part["replicas"] for part in partitions(zero)],

@@ -31,9 +31,9 @@ def under_load():
             ("launcher", signal.SIGTERM, 0, "stopped cleanly"),
             ("launcher", signal.SIGHUP, 0, "stopped cleanly"),
             ("launcher", signal.SIGKILL, -signal.SIGKILL, ""),
-            ("kernel", signal.SIGKILL, 1, "ended unexpectedly"),
-            *([("disk", signal.SIGKILL, 1, "ended unexpectedly")] if QEMU else []),
-            ("network", signal.SIGKILL, 1, "ended unexpectedly")):
+            ("kernel", signal.SIGKILL, 1, "exited unexpectedly"),
+            *([("disk", signal.SIGKILL, 1, "exited unexpectedly")] if QEMU else []),
+            ("network", signal.SIGKILL, 1, "exited unexpectedly")):
         launcher = Launcher(*OPTIONS, "--setup", write("setup", "sleep 9999 &"))
         launcher.says("is running")
         with ledger.writing():
@@ -49,7 +49,7 @@ def second_signal():
     broker = Broker(*OPTIONS)
     os.kill(broker.child("kernel"), signal.SIGSTOP)
     wait_for(lambda: broker.process.terminate() or broker.process.poll() is not None)
-    ends("a further signal cuts the power of a kernel that hangs", broker.end(), 1, "power was cut")
+    ends("a further signal cuts the power of a kernel that hangs", broker.end(), 1, "was killed")
     equal("no process is left", left_behind(), [])
 
 
@@ -64,7 +64,7 @@ def stopped_job_loses_its_shell():
     shell.end(signal.SIGKILL)
     equal("a stopped job that loses its shell ends", left_behind(), [])
     say("stopped cleanly" in shell.said(), "it stops cleanly", shell.said())
-    say("its shell has gone" in Path("job/kernel.log").read_text(), "and its log says why")
+    say("shell was closed" in Path("job/kernel.log").read_text(), "and its log says why")
 
 
 def while_a_program_starts():

@@ -35,7 +35,7 @@ def command():
 def accidents():
     launcher = begin()
     os.kill(launcher.child("network"), signal.SIGKILL)
-    ends("a broker that dies fails the run", launcher.end(), 1, "ended unexpectedly")
+    ends("a broker that dies fails the run", launcher.end(), 1, "exited unexpectedly")
     say(comes_true(lambda: not leftovers()), "and its command is killed", leftovers())
     begin().end(signal.SIGKILL)
     say(comes_true(lambda: not processes()), "a killed launcher leaves no process", processes())

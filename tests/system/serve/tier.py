@@ -63,9 +63,9 @@ def files(place):
 def refusals():
     image = {"KBROKER_SERVE_VOLUME": str(directory("volume"))}
     for words, status, pattern in (
-            (("--remote-storage", ""), 2, "takes a directory"),
-            (("--remote-storage", "gs://bucket"), 2, "takes a directory"),
             (("--remote-storage", "missing/place"), 1, "mount or create its parent directory"),
+            (("--remote-storage", ""), 2, "must be a directory"),
+            (("--remote-storage", "gs://bucket"), 2, "must be a directory"),
             (("--remote-storage", "/"), 1, "cannot write|its own files"),
             (("--remote-storage", "s3://bucket"), 1, "there is no access key"),
             (("--remote-storage", "p", "--key-file", "missing"), 1, "cannot read missing"),
@@ -75,7 +75,7 @@ def refusals():
         ends(f"{words} is refused", call("--temporary", *words, "--", "true"), status, pattern)
     sh("mkdir", "-m", "777", "/run/scratch")
     ends("the image refuses a directory that is on no volume",
-         call("--remote-storage", "/run/scratch", "--", "true", env=image), 1, "is on no volume")
+         call("--remote-storage", "/run/scratch", "--", "true", env=image), 1, "is not on a volume")
     with Broker("--temporary", "--remote-storage", "unused") as broker:
         broker.sh("kbroker broker alter --config remote.log.storage.location=/tmp/inside")
         say(broker.says("/tmp/inside is in the memory"),

@@ -42,7 +42,7 @@ def open_to_all():
             equal(f"user {user} finds the broker",
                   [call(*words.split(), **container(path, user))[0]
                    for words in ("status -q", "ready", "exec true", f"status -d {path}")], [0] * 4)
-        ends("another user does not", call("status", **container(path, 1001)), 1, "own user")
+        ends("another user does not", call("status", **container(path, 1001)), 1, "as root")
     ends("nor does that one start, and is told what to do",
          call("--", "true", **container(path, 1001)), 1,
          f"(?s){PRIVATE}.*owner, user 1000.*chown -R 1001")

@@ -22,6 +22,8 @@
 #include "confine.h"
 #include "kbroker.h"
 
+#define NO_LANDLOCK "run the broker as a user of its own, or on a kernel with Landlock"
+
 /* ---- files ---- */
 
 #define READ		(LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR)
@@ -402,7 +404,7 @@ int ks_confine_check(const struct ks_plan *plan)
 		return KB_OK;
 	if (has_filters || (refusal != ENOSYS && refusal != EINVAL))
 		return kb_fail(refusal, TO_ALLOW,
-			       "the host refuses the system call seccomp (%s), %s",
+			       "the host blocks the seccomp system call (%s), %s",
 			       strerror(refusal), "which the broker needs");
 	return kb_fail(ENOSYS, TO_NATIVE, "this system has no seccomp, which the broker needs; %s",
 		       "emulators of x86-64 programs lack it, as in Docker on Apple silicon");
@@ -411,13 +413,14 @@ int ks_confine_check(const struct ks_plan *plan)
 void ks_confine_warn(const struct ks_plan *plan)
 {
 	if (*plan->shares && landlock_abi() <= 0)
-		kb_warn("the host has no Landlock, so with --share, %s",
-			"a program inside can change all of your files");
+		kb_warn_hint(NO_LANDLOCK, "the host has no Landlock, so with --share, %s",
+			     "a program inside can change all of your files");
 }
 
 void ks_confine_warn_ungated(void)
 {
 	if (landlock_abi() <= 0)
-		kb_warn("the host has neither Landlock nor seccomp notifications, so %s",
-			"QEMU can open all of your files");
+		kb_warn_hint(NO_LANDLOCK,
+			     "the host has neither Landlock nor seccomp notifications, so %s",
+			     "QEMU can open all of your files");
 }

@@ -126,7 +126,7 @@ static const char *prove(struct kt_conn *conn, const u8 *key, int32_t *id)
 		return answer[0] == KT_RECORD_ALERT ? needs_tls :
 		       why == conn->late ? why : other_token;
 	if (kbr_proof_get_answer(&proof, answer, sizeof(answer), claimed))
-		return "it is no daemon of kbroker";
+		return "it is not a kbroker daemon";
 	make_mac(key, &proof, true, mac);
 	if (!kbr_proof_mac_equal(mac, claimed))
 		return other_token;

@@ -155,7 +155,7 @@ static void mark_listed(char *const addresses[], bool remarks)
 			node->is_listed = true;
 		if (remarks && (!node || node->was_leaving))
 			kb_remark("%s is %s, so it does not count as a node that stays", *addresses,
-				  node ? "being decommissioned" : "no member of the cluster");
+				  node ? "being decommissioned" : "not a member of the cluster");
 	}
 }
 
@@ -189,7 +189,7 @@ static int check_majority(void)
 			return kb_fail(EDEADLK,
 				       down ? kb_asprintf("first start %s", down->address) : NULL,
 				       FAILURE ": only %zu of the %zu nodes that stay are up, %s",
-				       up, all, "which is no majority");
+				       up, all, "which is not a majority");
 	}
 }
 
@@ -226,7 +226,7 @@ static int set_goals(void)
 		while (node-- > nodes) {
 			goal = goal_of(node);
 			goal.off = true;
-			goal.failure = "cannot take a decommission back";
+			goal.failure = "cannot cancel a decommission";
 			if (needs_goal(node))
 				kb_goal_set(&goal, NULL);
 		}
@@ -334,7 +334,7 @@ static int shrink(char *const addresses[], int64_t timeout_ms)
 static void interrupted(int number)
 {
 	static const char text[] =
-		"interrupted; the cluster goes on, and the command can be repeated\n";
+		"interrupted; the cluster continues, and you can repeat the command\n";
 
 	_exit(write(STDERR_FILENO, text, sizeof(text) - 1) < 0 ? KB_REFUSED : 128 + number);
 }

@@ -258,7 +258,7 @@ static int add_keys(struct line *line)
 	/* The guest may have changed the file since the probe. */
 	if (ret == KB_OK && conf.has_shared)
 		ret = kb_fail(EPERM, "keep all of the settings outside of --share, or all inside",
-			      "the host takes no settings of S3 that the broker can change");
+			      "the host does not use S3 settings that the broker can change");
 	if (ret == KB_OK && conf.ca_bundle) {
 		authorities = kb_asprintf("%s" KS_AUTHORITIES, inside);
 		ret = add_authorities(line, conf.ca_bundle, authorities);

@@ -101,7 +101,7 @@ static bool is_directory(const char *path)
 static const char *refuse(const char *text, char *real)
 {
 	const char *shown = strcmp(text, ".") ? text : "the current directory";
-	const char *hint = "copy it to a directory that the start has named with --share";
+	const char *hint = "copy it to a directory that the broker shares with --share";
 
 	while (!is_directory(real))
 		real = dirname(real);
@@ -176,11 +176,11 @@ const char *ks_program_inside(const char *text)
 	} else {
 		kb_fail(EINVAL, kb_asprintf("start it with --host-files; '%s exec kbroker' %s",
 					    kb.via, "runs the programs inside, bash and BusyBox"),
-			"the broker cannot run %s: it does not see the host's programs", text);
+			"the broker cannot run %s: it cannot see the host's programs", text);
 		return NULL;
 	}
 	if (text && !is_below(cwd ?: "", view.shares))
 		kb_warn("the current directory is not shared, so files that %s writes there are %s",
-			text, "lost; --share keeps them");
+			text, "lost; start the broker with --share to keep them");
 	return text;
 }

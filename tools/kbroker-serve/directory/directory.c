@@ -89,7 +89,7 @@ int ks_directory_choose(struct ks_plan *plan)
 	plan->data = kb_full_path(path ?: ks_default_path(plan->nodes));
 	ks_volume_publish(plan->data);
 	if (has_file(plan->data, "meta.properties"))
-		return kb_fail(EINVAL, "give another --data; backup and restore move records",
+		return kb_fail(EINVAL, "use another --data; a backup can move the records",
 			       "%s has the logs of a loaded module, or of Kafka", plan->data);
 	if (!has_file(plan->data, "disk"))
 		return KB_OK;
@@ -99,7 +99,7 @@ int ks_directory_choose(struct ks_plan *plan)
 			       "%s has a disk, but its file 'nodes' is missing or unreadable",
 			       plan->data);
 	if (asked && asked != plan->nodes)
-		return kb_fail(EINVAL, "give that, or another directory with --data",
+		return kb_fail(EINVAL, "use that number, or another directory with --data",
 			       "%s has the data of --nodes %d", plan->data, plan->nodes);
 	return KB_OK;
 }
@@ -168,8 +168,8 @@ static int create(struct ks_plan *plan)
 
 static int cannot_use(const struct ks_plan *plan, int err)
 {
-	const char *hint = plan->temporary ? "TMPDIR names another place" :
-					     "--data takes another directory";
+	const char *hint = plan->temporary ? "set TMPDIR to another directory" :
+					     "choose another directory with --data";
 
 	return kb_fail(err, err == ENOSPC || err == EDQUOT ? "free some space on the host" : hint,
 		       "cannot use the directory %s: %s", plan->data, strerror(err));
@@ -349,12 +349,12 @@ int ks_directory_connect(void)
 	if (fd >= 0)
 		return fd;
 	if (!path)
-		kb_fail(ENOENT, "--data or --port chooses another one; the service needs root",
+		kb_fail(ENOENT, "select another with --data or --port; the service needs root",
 			"no broker of this user is running on port %d", (int)port);
 	else if (errno == ENOENT || errno == ECONNREFUSED)
 		kb_fail(errno, NULL, "no broker is running in %s", path);
 	else
-		kb_fail(errno, "only its own user and root can",
+		kb_fail(errno, "run this as the broker's user or as root",
 			"cannot reach the broker in %s: %s", path, strerror(errno));
 	return -1;
 }

@@ -56,7 +56,7 @@ static int cannot(const struct ks_disk *disk, const char *verb)
 
 static int damaged(const struct ks_disk *disk, const char *how)
 {
-	return kb_fail(EUCLEAN, DAMAGE_HINT, "%s/disk is damaged: %s", disk->plan->data, how);
+	return kb_fail(EUCLEAN, DAMAGE_HINT, "%s/disk is corrupt: %s", disk->plan->data, how);
 }
 
 static int resize(struct ks_disk *disk, int64_t size)
@@ -103,10 +103,10 @@ static int create(struct ks_disk *disk)
 
 	if (!faccessat(disk->dir, "disk", F_OK, AT_SYMLINK_NOFOLLOW) ||
 	    (!faccessat(disk->dir, "nodes", F_OK, 0) && faccessat(disk->dir, "disk.new", F_OK, 0)))
-		return kb_fail(ENOENT, "bring it back; or empty the directory to begin again",
+		return kb_fail(ENOENT, "restore it, or empty the directory to start over",
 			       "%s/disk is missing, and with it all records", plan->data);
 	if ((kb_opt_has("no-broker") || kb_opt_has("fsck")) && !plan->temporary)
-		return kb_fail(ENOENT, "--data names the broker's directory", "%s has no disk",
+		return kb_fail(ENOENT, "select the broker's directory with --data", "%s has no disk",
 			       plan->data);
 	discard_new(disk);
 	disk->fd = openat(disk->dir, "disk.new", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -156,14 +156,15 @@ static int grow(struct ks_disk *disk)
 	char size[16];
 
 	if (!followed && wanted && wanted < disk->size)
-		kb_warn("the disk cannot shrink from %s", kb_human_bytes(disk->size, size));
+		kb_warn_hint("leave out --disk-size, or restore a backup into a new directory",
+			     "the disk cannot shrink from %s", kb_human_bytes(disk->size, size));
 	/* A repair changes no more than it must. */
 	if (wanted <= disk->size || (followed && kb_opt_has("fsck")))
 		return KB_OK;
 	if (resize(disk, wanted))
 		return KB_REFUSED;
 	if (followed)
-		kb_remark("the disk grows to %s, as its volume has room for that",
+		kb_remark("the disk grows to %s, because its volume has enough space",
 			  kb_human_bytes(wanted, size));
 	return fsync(disk->fd) ? cannot(disk, "sync") : KB_OK;
 }
@@ -276,8 +277,10 @@ static void open_barrier(struct ks_disk *disk)
 	if (realpath(path, target))
 		disk->barrier = open(dirname(target), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	if (disk->barrier < 0 || fsync(disk->barrier) || fsync(disk->dir))
-		kb_warn("cannot create a file beside the disk (%s), which ext4 with an external %s",
-			strerror(errno), "journal needs: a power cut can lose records");
+		kb_warn_hint("correct that error in the data directory, and restart the broker",
+			     "cannot create a file beside the disk (%s), which ext4 with an "
+			     "external journal needs: a power cut can lose records",
+			     strerror(errno));
 }
 
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
@@ -287,7 +290,8 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 
 	if (!plan->temporary && !fstatfs(dir, &fs) &&
 	    (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
-		kb_warn("%s is in memory, so a reboot loses all records", plan->data);
+		kb_warn_hint("to keep them, choose a directory on a disk with --data",
+			     "%s is in memory, so a reboot loses all records", plan->data);
 	*disk = (struct ks_disk){ .plan = plan, .dir = dir, .barrier = -1, .room = -1 };
 	disk->fd = openat(dir, "disk", O_RDWR | O_CLOEXEC);
 	if (disk->fd < 0 && errno != ENOENT)
@@ -343,10 +347,10 @@ int ks_disk_watch(struct ks_disk *disk)
 	if (room == disk->room)
 		return KB_OK;
 	if (!room)
-		kb_warn("the host's disk is nearly full: writers are refused until %s has room",
+		kb_warn("the host's disk is nearly full: writes fail until you free space in %s",
 			disk->plan->data);
 	else if (!disk->room)
-		kb_remark("the host's disk has room again");
+		kb_remark("the host's disk has free space again");
 	disk->room = room;
 	ks_word(&frame, "%" PRId64, room);
 	ks_control_queue(&frame);

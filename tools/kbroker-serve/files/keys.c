@@ -185,8 +185,8 @@ bool ks_keys_receive(struct ks_frame *frame)
 		return true;
 	close(child);
 	child = -1;
-	kb_fail(ECHILD, "start kbroker-serve again before the present key expires",
-		"the process that renews the keys for S3 has ended");
+	kb_fail(ECHILD, "start kbroker-serve again before the current key expires",
+		"the process that renews the S3 keys has exited");
 	return false;
 }
 

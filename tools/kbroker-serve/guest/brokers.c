@@ -98,16 +98,16 @@ static const char *choose_cluster_id(void)
 		notes_write(CLUSTER_ID, ARGV(setting("wanted-cluster-id")));
 	shown = *notes_read(CLUSTER_ID) ?: "";
 	if (setting("cluster-host")) {
-		remark_on_id(setting("cluster-id"), "the token gives the cluster id ",
+		remark_on_id(setting("cluster-id"), "the token sets the cluster id ",
 			     "; 'kbroker-serve token --cluster-id' chooses that of a new cluster");
 		if (*shown && !*stored(META, "cluster.id"))
 			warnx("warning: in a cluster, clients see another cluster id than %s; %s",
 			      shown, "restart them when the cluster has formed");
 	} else if (nodes > 1) {
-		remark_on_id("", "the cluster of --nodes makes its own id", "");
+		remark_on_id("", "a cluster of --nodes generates its own id", "");
 	} else {
 		remark_on_id(*shown ? shown : stored(META, "directory.id"),
-			     "only a new disk takes it, and this one keeps the cluster id ", "");
+			     "it applies only to a new disk; this one keeps the cluster id ", "");
 	}
 	return shown;
 }
@@ -294,7 +294,7 @@ static void start_daemon(char *name)
 	int status;
 
 	while ((status = run_captured(ARGV(name, "--daemon"), NULL))) {
-		warnx("warning: %s does not return yet: status %d", name, status);
+		warnx("warning: %s could not be restarted (status %d); retrying", name, status);
 		sleep(RESTART_SECONDS);
 	}
 }
@@ -306,7 +306,7 @@ static void restart_daemons(int node)
 
 	while (has_daemons() && is_running(node) && !failover_is_stopped(node) &&
 	       run_captured(AT(node, "cluster", "start", "--no-broker"), &output)) {
-		warnx("warning: the daemon of node %d does not return yet: %s", node, output);
+		warnx("warning: retrying to restart the daemon of node %d: %s", node, output);
 		free(output);
 		sleep(RESTART_SECONDS);
 	}

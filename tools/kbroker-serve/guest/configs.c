@@ -301,7 +301,7 @@ static void reconcile(int node)
 		if (!find_like(ks_words(&kept), *defaults) && !find_like(common, *defaults))
 			run(AT(node, "broker", "alter", "--config", *defaults));
 	notes_write(NOTES(node), ks_words(&noted));
-	tell(node, "these configs are reset, because their variables are gone: ", reset, "");
+	tell(node, "these configs are reset, because their variables were removed: ", reset, "");
 	tell(node, "these configs were set earlier, and stay: ", stay,
 	     "\n  'kbroker-serve broker alter --delete-config NAME' resets one");
 }
@@ -320,7 +320,7 @@ static char *const *id_options(void)
 		for (lines = notes_read(DISK "/node1/meta.properties"); *lines; lines++)
 			if (!strncmp(*lines, "node.id=", 8) && strcmp(*lines + 8, id))
 				tell(1, "the disk keeps its ", *lines,
-				     TEXT("; only a new disk takes the id %s", id));
+				     TEXT("; the id %s applies only to a new disk", id));
 	}
 	return options;
 }

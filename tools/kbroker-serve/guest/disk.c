@@ -79,7 +79,7 @@ void disk_mount(void)
 	unsetenv("MKE2FS_CONFIG");
 	make_dirs(DISK);
 	if (mount(DEVICE, DISK, "ext4", MS_NOATIME, "discard,errors=panic"))
-		errx(1, "the disk is damaged (%m); keep a copy of it, then start with --fsck");
+		errx(1, "the disk is corrupt (%m); keep a copy of it, then start with --fsck");
 	if (!blocks || !disk_ioctl(EXT4_RESIZE, &blocks))
 		return;
 	/* Growth that nobody has asked for must not keep the broker from starting. */
@@ -113,7 +113,7 @@ void disk_check_contents(void)
 	}
 	if (!is_cluster && !has_logs)
 		errx(1, "the disk has lost the broker's logs, or their meta.properties\n  %s",
-		     "restore a backup into a new directory; --no-broker lets 'exec' look");
+		     "restore a backup into a new directory; to inspect the disk, use --no-broker");
 	if ((is_cluster ? nodes == 1 : nodes > 1) || exists(TEXT(DISK "/member%d", nodes + 1)))
 		errx(1, "the file 'nodes' says %d, but the disk has %s", nodes,
 		     is_cluster ? "more nodes" : "a single broker");
@@ -144,7 +144,7 @@ void disk_report_shortage(void)
 	if (!statvfs(DISK, &fs) && fs.f_bavail * fs.f_frsize < NEARLY_FULL)
 		warnx("this node's disk has only %" PRIu64 " MiB free; %s",
 		      (uint64_t)fs.f_bavail * fs.f_frsize >> 20,
-		      "make room on the file system of its data directory");
+		      "free some space on the file system of its data directory");
 }
 
 /* Appends the used bytes to @frame, and then their sum with those that can still be written. */

@@ -80,7 +80,7 @@ void failover_check(void)
 	for (int node = 1; node <= nodes; node++)
 		if (!failover_is_down(node))
 			return;
-	errx(1, "all nodes are down on purpose; 'node start N' brings one back");
+	errx(1, "all nodes are down on purpose; 'node start N' starts one");
 }
 
 /* @status: the launcher's text, or its line of JSON */
@@ -105,7 +105,7 @@ void failover_print_status(const char *status)
 		if (json)
 			printf("%s{\"node\":%d,\"state\":\"%s\"}", comma, node, state);
 		else
-			printf("  Node %d          %s on purpose; 'node start %d' brings it back\n",
+			printf("  Node %d          %s on purpose; 'node start %d' starts it again\n",
 			       node, strcmp(state, CUT) ? state : "cut off", node);
 		comma = ",";
 	}

@@ -52,7 +52,7 @@
 #define CONTROLLER_MS	1500
 
 #define KBROKER(...)	ARGV("kbroker", __VA_ARGS__)
-#define NEW_DIRECTORY	"to begin as an empty node, give it a new directory or volume"
+#define NEW_DIRECTORY	"to start as an empty node, give it a new directory or volume"
 
 static bool exists(const char *path)
 {
@@ -285,7 +285,7 @@ static void found_with_records(void)
 	/* Clients and backups know the broker by this id. */
 	if (strcmp(id, setting("cluster-id")))
 		errx(1, "the disk's standalone broker cannot join a cluster\n  %s\n  %s%s",
-		     NEW_DIRECTORY, "to begin one with its records, give all nodes the token of ",
+		     NEW_DIRECTORY, "to create one with its records, give all nodes the token of ",
 		     TEXT("'kbroker-serve token --cluster-id=%s'", id));
 	if (!exists(DAEMON "/adopting")) {
 		member = peers_find(false, &lines);
@@ -370,7 +370,7 @@ static void check_membership(void)
 		errx(1, "the disk belongs to the cluster %s, but the token to another one\n  %s",
 		     cluster, "give the token with which this node has joined");
 	if (strcmp(read_line(DAEMON "/secret", secret, sizeof(secret)), setting("cluster-secret")))
-		errx(1, "the token has another secret than the disk\n  %s",
+		errx(1, "the token's secret differs from the one on the disk\n  %s",
 		     "after 'kbroker cluster rekey' or 'rescue', give the token that it printed");
 	if (strcmp(port, setting("cluster-broker-port")))
 		errx(1, "this node has joined with --replication-port %s, and keeps that", port);
@@ -445,7 +445,7 @@ static void report_wait(bool answers, const char *lines, int wanted)
 	if (!answers)
 		warnx("waiting for %.*s", (int)strcspn(lines, "\n"), lines);
 	else if (alive < wanted)
-		warnx("waiting for the other nodes: %d of %d run", alive, wanted);
+		warnx("waiting for the other nodes: %d of %d are running", alive, wanted);
 	else
 		report_spares(lines);
 	disk_report_shortage();

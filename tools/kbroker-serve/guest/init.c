@@ -81,7 +81,7 @@ static void run_setup(void)
 	setenv("PATH", HOST_PATH, 1);
 	status = run(ARGV("bash", "-e", "-c", script, "setup"));
 	if (status)
-		errx(1, "the script of --setup has ended with status %d", status);
+		errx(1, "the --setup script exited with status %d", status);
 }
 
 /* The other nodes do the same at the same time, and the controller may change meanwhile. */

@@ -70,7 +70,7 @@ void listeners_advertise(char **addresses)
 	while (addresses[count])
 		count++;
 	if (count != nodes)
-		errx(2, "give one address for each node, which makes %d", nodes);
+		errx(2, "give one address for each node, %d in total", nodes);
 	for (int node = 1; node <= nodes; node++) {
 		listener = nth_listener(node, 0);
 		if (!listener)

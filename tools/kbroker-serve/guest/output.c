@@ -50,7 +50,7 @@ static bool pass_kernel_log(void)
 	if (!strncmp(text, "kbroker: ", 9) && !strstr(text, "taints kernel"))
 		pass_warning(text + 9);
 	else if (!strncmp(text, "Out of memory", 13))
-		pass_warning(TEXT("%.*s); --memory gives more", (int)strcspn(text, ")"), text));
+		pass_warning(TEXT("%.*s); raise --memory", (int)strcspn(text, ")"), text));
 	return true;
 }
 

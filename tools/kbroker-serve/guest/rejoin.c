@@ -51,12 +51,12 @@ static int check_secrets(void)
 			   read_line(DAEMON(node, "/secret"), theirs, sizeof(theirs))))
 			errx(1, "nodes %d and %d have different tokens\n  %s\n  %s\n  %s", first,
 			     node, "start with --no-broker, and complete the 'cluster rekey'; or,",
-			     "after a rescue, give up the nodes of one token and their newer records:",
+			     "after a rescue, abandon one token's nodes and their newer records:",
 			     "run 'kbroker-serve exec rm -r " DISK "/daemonN' for each such node N");
 	}
 	if (!first)
 		errx(1, "no node has its daemon's directory\n  %s",
-		     "restore a backup into a new directory; --no-broker lets 'exec' look");
+		     "restore a backup into a new directory; to inspect the disk, use --no-broker");
 	return first;
 }
 

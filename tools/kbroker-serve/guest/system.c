@@ -102,7 +102,7 @@ int run_captured(char *const argv[], char **output)
 static void exit_if_failed(const char *program, int status)
 {
 	if (status > 128)
-		warnx("%s has ended: %s", program, strsignal(status - 128));
+		warnx("%s was killed: %s", program, strsignal(status - 128));
 	if (status)
 		exit(1);
 }

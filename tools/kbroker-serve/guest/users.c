@@ -91,7 +91,7 @@ void users_apply(void)
 			ks_word(&ours, "%s", user);
 		else
 			warnx("warning: user %s keeps the password of 'kbroker user add'; %s", user,
-			      "after 'kbroker user delete', a start takes that of the settings");
+			      "after 'kbroker user delete', the next start applies the settings");
 	managed = ks_words(&ours);
 	notes_write(NOTES, joined(before, managed));
 	for (; *before; before++) {

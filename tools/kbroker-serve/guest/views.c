@@ -71,7 +71,7 @@ static const char *check_peer(const char *row, unsigned int up, bool whole)
 	is_up = up & NODE_BIT(node_in(id));
 	is_active = !strcmp(state, "active");
 	if (is_active && !is_up)
-		return LACK("node %s still counts as alive", id);
+		return LACK("node %s is still reported as alive", id);
 	return whole && is_up && !is_active ? LACK("node %s is still fenced", id) : NULL;
 }
 

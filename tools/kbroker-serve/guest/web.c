@@ -64,7 +64,7 @@ void web_wait(int started)
 {
 	if (read(started, &(char){ 0 }, 1) != 1) {
 		run(ARGV("cat", LOG));
-		errx(1, "the web page does not start; --no-web does without it");
+		errx(1, "the web page cannot start; --no-web disables it");
 	}
 	close(started);
 }

@@ -39,7 +39,7 @@ static char *next_word(const char **at)
 		if (*from == '\\')
 			from++;
 		if (!*from)
-			kc_fail("a quote in the JAAS configuration does not end");
+			kc_fail("a quote in the JAAS configuration is not closed");
 		*to++ = *from;
 	}
 	*at = from + 1;

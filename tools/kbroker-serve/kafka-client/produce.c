@@ -113,7 +113,7 @@ int kc_produce(void)
 		bool ends_with_cr;
 
 		if (stop_signal && line[length - 1] != '\n') {
-			kc_warn("the last line is not sent, because a signal has cut it short");
+			kc_warn("the last line is not sent, because a signal interrupted it");
 			break;
 		}
 		length -= line[length - 1] == '\n';

@@ -108,7 +108,7 @@ static const char *apply(const struct kb_property *prop, bool has_tls, bool has_
 	if (!value)
 		return rd_kafka_conf_get(base, name, NULL, &size) ? "it has no value" : NULL;
 	if (matches("org.apache.kafka.*", value))
-		return "it names a class of Java";
+		return "it names a Java class";
 	switch (rd_kafka_conf_set(base, name, value, why, sizeof(why))) {
 	case RD_KAFKA_CONF_OK:
 		return NULL;

@@ -23,9 +23,10 @@ void ks_console_open(struct ks_console *console, int dir)
 static void take_disk_event(const char *event, int err)
 {
 	if (!strcmp(event, "full"))
-		kb_warn("the host's disk is full (%s): the broker waits for room", strerror(err));
+		kb_warn("the host's disk is full (%s): the broker waits until you free space",
+			strerror(err));
 	else if (!strcmp(event, "room"))
-		kb_remark("the host's disk takes writes again");
+		kb_remark("the host's disk accepts writes again");
 	else
 		kb_fail(err, NULL, "the host's disk has failed: %s", strerror(err));
 }

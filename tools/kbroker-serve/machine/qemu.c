@@ -118,7 +118,7 @@ static int choose_accelerator(struct ks_qemu *qemu, const char *arch, struct ks_
 int ks_qemu_find(struct ks_qemu *qemu, const struct ks_boot_files *files, struct ks_plan *plan)
 {
 	if (kb_opt_nth("share", SHARES_MAX))
-		return kb_usage("a virtual machine takes --share at most %d times; %s", SHARES_MAX,
+		return kb_usage("a virtual machine accepts --share at most %d times; %s", SHARES_MAX,
 				"share a common parent directory instead");
 	qemu->path = program_in(files->dir, files->arch);
 	/* package/start.c explains this name. */

@@ -76,7 +76,7 @@ static int bind_all(struct ks_forwards *forwards, const struct ks_addresses *at,
 
 static int in_use(int port, const char *option)
 {
-	char *hint = kb_asprintf("%s takes another one; 'ss -ltnp' shows who listens", option);
+	char *hint = kb_asprintf("choose another with %s; 'ss -ltnp' shows what uses it", option);
 
 	return kb_fail(EADDRINUSE, hint, "port %d is in use", port);
 }
@@ -92,7 +92,7 @@ static int take_port(struct ks_forwards *forwards, const struct ks_addresses *at
 		return kb_usage("ports %d to %d are reserved", KS_PORT_CONTROL, KS_PORT_DAEMONS);
 	if (has_port(forwards, forwards->count, wanted))
 		return kb_usage("port %d is needed twice: %s", wanted,
-				"the web page, and each listener of each node, have their own");
+				"the web page and each listener of each node need their own port");
 	do {
 		*port = wanted;
 		err = bind_all(forwards, at, node, port);

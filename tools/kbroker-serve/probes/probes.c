@@ -146,7 +146,7 @@ void ks_probes_ask(void)
 		ask_guest(KS_READINESS, &awaits_readiness);
 		return;
 	}
-	kb_warn("the server of --probe-port has ended, so all probes fail until a restart");
+	kb_warn("the --probe-port server has exited, so all probes fail until you restart");
 	close(channel);
 	channel = -1;
 	ks_probes_end();

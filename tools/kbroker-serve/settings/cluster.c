@@ -57,7 +57,7 @@ static int add_peer(const char *host, int port)
 				       "the cluster has both %s and %s", peers[i], address);
 	}
 	if (peer_count == KS_PEERS_MAX)
-		return kb_usage("--join takes %d nodes at most", KS_PEERS_MAX);
+		return kb_usage("--join accepts at most %d nodes", KS_PEERS_MAX);
 	peers[peer_count++] = address;
 	return KB_OK;
 }
@@ -216,13 +216,13 @@ int ks_cluster_take_voters(struct ks_plan *plan, const char *voters)
 	plan->cluster.has_peers = true;
 	if (ret == KB_OK && !plan->cluster.host)
 		return kb_fail(EINVAL, "set node.id, or its HOST:PORT in KBROKER_SERVE_CLUSTER",
-			       "this node is none of the voters %s", voters);
+			       "this node is not among the voters %s", voters);
 	return ret;
 }
 
 /* ---- the token ---- */
 
-#define NEW_TOKEN "'kbroker-serve token' prints a new one; give the same to all nodes"
+#define NEW_TOKEN "'kbroker-serve token' prints a new one; use the same token on all nodes"
 
 /* No cluster can have the id zero, but any 64 letters and digits are a token. */
 static void avoid_zero_id(struct kb_setup *setup)
@@ -262,7 +262,7 @@ int ks_cluster_read_token(struct kb_setup *setup)
 		return kb_fail(EINVAL, NEW_TOKEN, "a cluster of %zu nodes needs a token in %s",
 			       peer_count, TOKEN " or --token-file");
 	if (!kbr_base64_parse(text, &setup->token, sizeof(setup->token)))
-		return kb_fail(EINVAL, NEW_TOKEN, "%s has no token, and a passphrase will not do",
+		return kb_fail(EINVAL, NEW_TOKEN, "%s has no token; a passphrase is not accepted",
 			       path ?: TOKEN);
 	avoid_zero_id(setup);
 	explicit_bzero(raw, size);
@@ -359,7 +359,7 @@ int ks_cluster_queue(struct ks_plan *plan)
 		return ret;
 	warn_of_listeners(plan);
 	if (peer_count == 1)
-		kb_warn("--join lists only this node, so an empty volume begins a new cluster; %s",
+		kb_warn("--join lists only this node, so an empty volume creates a new cluster; %s",
 			"list all nodes as soon as there are others");
 	ks_control_set("cluster-host", "%s", cluster->host);
 	ks_control_set("cluster-daemon-port", "%d", cluster->daemon_port);

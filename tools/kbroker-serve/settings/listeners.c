@@ -62,7 +62,8 @@ int ks_advertised_parse(const char *text, char host[KBROKER_HOST_MAX + 1], uint1
 	    strpbrk(host, KB_NOT_IN_HOST))
 		return kb_usage("cannot advertise '%s': it is not HOST or HOST:PORT", text);
 	if (kbd_is_wildcard(host))
-		return kb_usage("cannot advertise '%s': give an address that clients reach", text);
+		return kb_usage("cannot advertise '%s': give an address that clients can reach",
+				text);
 	return KB_OK;
 }
 
@@ -245,7 +246,7 @@ static void warn_of_key(const char *key)
 	struct stat st;
 
 	if (!stat(key, &st) && st.st_mode & 0004 && ks_stores_format(key) == KS_KEYSTORE_OTHER)
-		kb_warn("everybody can read the private key in %s: run 'chmod o-rwx' on it", key);
+		kb_warn("all users can read the private key in %s: run 'chmod o-rwx' on it", key);
 }
 
 static int take_file(struct ks_listener *listener, const char *option, const char *path)
@@ -322,8 +323,8 @@ static int take_advertised(const struct ks_plan *plan, struct ks_listener *liste
 	if (advertised)
 		return ks_advertised_parse(advertised, listener->host, &listener->port);
 	if (kbd_is_wildcard(host))
-		kb_remark("clients of %s are told to use localhost; for other machines, %s", text,
-			  "advertise an address that they reach");
+		kb_remark("the listener %s advertises localhost; for other machines, %s", text,
+			  "advertise an address that they can reach");
 	if (kbd_is_wildcard(host) || !strcmp(host, "127.0.0.1"))
 		host = end->tls || strchr(host, ':') ? "localhost" : "127.0.0.1";
 	else
@@ -336,14 +337,16 @@ static int take_advertised(const struct ks_plan *plan, struct ks_listener *liste
 static int check_authentication(const struct kb_endpoint *end, const char *text, bool required)
 {
 	if (kb_has_bare_plain(end))
-		kb_warn("%s has PLAIN without TLS: passwords cross the network unencrypted", text);
+		kb_warn_hint("add TLS, or use SCRAM",
+			     "%s has PLAIN without TLS: passwords cross the network unencrypted",
+			     text);
 	if (kb_is_loopback(end->address) || kb_authenticates(end))
 		return KB_OK;
 	if (required)
 		return kb_fail(EACCES, NULL, REQUIRE "true: %s needs SASL or client certificates",
 			       text);
-	kb_warn("%s has no authentication: everybody who reaches it can %s", text,
-		"read, write and delete topics; SASL asks for a password");
+	kb_warn("%s has no authentication: anyone who can reach it can %s", text,
+		"read, write and delete topics; use SASL to require a password");
 	return KB_OK;
 }
 

@@ -14,7 +14,7 @@
 
 #define STORE_MAX	(1 << 20)
 #define OWN		"listener.name."
-#define REMOVE		"remove it if the broker may run without that"
+#define REMOVE		"remove it if the broker may run without this protection"
 #define UNKNOWN		"%s seems to be about security, and kbroker has no such setting"
 #define MECHANISMS	"it has SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and OAUTHBEARER"
 #define CONVERT		"'keytool -importkeystore -deststoretype pkcs12' converts other stores"
@@ -82,7 +82,7 @@ static const struct rule {
 	{ "ssl.cipher.suites", "", KS_ENCRYPTS,
 	  "kbroker always offers AES-GCM and ChaCha20-Poly1305" },
 	{ "tls.client.auth tls.*.client.auth", "none", KS_ENCRYPTS,
-	  "only KAFKA_SSL_CLIENT_AUTH counts for these listeners" },
+	  "only KAFKA_SSL_CLIENT_AUTH applies to these listeners" },
 };
 
 bool ks_security_is_about(const char *name)

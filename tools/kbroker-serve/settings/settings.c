@@ -129,8 +129,9 @@ static void take_variable(struct ks_settings *settings, const struct kb_property
 		}
 	} else if (strcasecmp(other, prop->value)) {
 		if (ks_security_is_about(prop->name))
-			kb_warn("%s is about security, but an option or the file overrides it",
-				prop->origin);
+			kb_warn_hint("set it in only one of them",
+				     "%s is about security, but an option or the file overrides it",
+				     prop->origin);
 		ks_variables_unused(prop->origin);
 	}
 }
@@ -181,7 +182,7 @@ static void drop_log_dirs(struct ks_settings *settings, const char *name)
 		for (len = strlen(dir); len && dir[len - 1] == '/'; len--)
 			;
 		if (!len || strncmp(data, dir, len) || !strchr("/", data[len]))
-			kb_file_ignore(file, prop, "--data decides that");
+			kb_file_ignore(file, prop, "--data sets the directory");
 		kb_properties_remove(&file->props, prop);
 	}
 }
@@ -196,7 +197,7 @@ static int take_id(struct ks_settings *settings)
 	if (!prop || !strcmp(prop->value, "-1"))
 		return KB_OK;
 	if (plan->nodes > 1) {
-		kb_file_ignore(file, prop, "the nodes of --nodes have the ids from 1 on");
+		kb_file_ignore(file, prop, "--nodes numbers its nodes from 1");
 		return KB_OK;
 	}
 	kb_file_where(file, prop->line);

@@ -258,8 +258,9 @@ static char *decode(void *arg, const char *data, size_t *size)
 	store->keystore.data = data;
 	store->keystore.size = *size;
 	if (ks_keystore_to_pem(&store->keystore, &pem))
-		kb_warn("%s has changed, but its earlier contents stay in use: %s", store->path,
-			pem.message);
+		kb_warn_hint("correct the file; the broker reads it again when it changes",
+			     "%s has changed, but its earlier contents stay in use: %s",
+			     store->path, pem.message);
 	else if (*pem.message)
 		kb_warn("%s: %s", store->path, pem.message);
 	if (!store->keystore.is_truststore)

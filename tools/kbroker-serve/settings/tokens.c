@@ -39,7 +39,7 @@ int ks_tokens_check_reach(bool outbound)
 	if (host && !outbound)
 		return kb_fail(EINVAL, "add --outbound", "the broker cannot reach %s", url);
 	if (port && strchr(":/", *port))
-		return kb_fail(EINVAL, "it knows the host's loopback as host.internal",
+		return kb_fail(EINVAL, "use host.internal for the host's loopback",
 			       "the broker cannot reach %s", url);
 	return KB_OK;
 }

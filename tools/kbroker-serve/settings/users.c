@@ -116,7 +116,8 @@ static int read_directory(const char *dir)
 	}
 	free(entries);
 	if (ret == KB_OK && !users.props.count)
-		kb_warn("--users: %s has no file, so it gives no user", dir);
+		kb_warn_hint("add a file for each user, with its password",
+			     "--users: %s has no files, so no user is created", dir);
 	return ret;
 }
 
@@ -211,7 +212,8 @@ static int read_jaas_file(const struct kb_server_file *file, const char *options
 	if (text)
 		return read_jaas(file, text, false, true);
 	/* The variable may be a client's, and without users nobody gets in. */
-	kb_warn("cannot read the users in %s: %s", path, strerror(errno));
+	kb_warn_hint("make the file readable if it is meant for the broker",
+		     "cannot read the users in %s: %s", path, strerror(errno));
 	return KB_OK;
 }
 
@@ -304,7 +306,7 @@ int ks_users_take(struct kb_server_file *file, const char *dir)
 	if (ret != KB_OK)
 		return ret;
 	if (dir && !has_sasl)
-		kb_warn("--users is given, but no listener asks for a password; --sasl does that");
+		kb_warn("--users is given, but no listener requires a password; add --sasl");
 	for (size_t i = 0; i < users.props.count; i++) {
 		ks_control_set("user", "%s", users.props.list[i].name);
 		ks_control_set("password", "%s", users.props.list[i].value);
