@@ -349,7 +349,8 @@ uninstall:
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		{ chattr -i $(DESTDIR)/dev/kbroker && rmdir $(DESTDIR)/dev/kbroker; } 2>/dev/null || true
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || \
-		rm -rf $(DESTDIR)/var/lib/kbroker-minors $(DESTDIR)/var/lib/kbroker-tokend
+		rm -rf $(DESTDIR)/var/lib/kbroker-minors $(DESTDIR)/var/lib/kbroker-tokend \
+		$(DESTDIR)/var/lib/kbroker-web $(DESTDIR)/var/lib/private/kbroker-web
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf

@@ -9,7 +9,6 @@ import http.client
 import os
 import re
 import subprocess
-import textwrap
 
 from device_lib import kbroker
 from network import Host, add_bridge, ip
@@ -54,9 +53,6 @@ def install():
     write(f"{UNITS}/client.service", "[Unit]\nAfter=kbroker.service\n[Service]\n"
           "RemainAfterExit=yes\nExecStop=sleep 1\n"
           f"ExecStop=sh -c '{HANDSHAKE} && echo the last client is served'\n")
-    web = re.search(r"kbroker-web.service\n((?:  .*\n|\n)+)",
-                    read(f"{TOP}/Documentation/operate/monitoring.rst"))[1]
-    write(f"{UNITS}/kbroker-web.service", textwrap.dedent(web).replace("10.0.0.1", one.address))
     os.makedirs("/srv", exist_ok=True)
     os.makedirs(f"{UNITS}/multi-user.target.wants")
     os.symlink("../kbroker.service", f"{UNITS}/multi-user.target.wants/kbroker.service")
@@ -163,9 +159,12 @@ def metrics():
 
 
 def monitoring():
-    machine.run("systemctl start kbroker-web")
+    page = read(f"{TOP}/Documentation/operate/monitoring.rst")
+    lines = re.search(r"^  (echo .*web.conf)\n  (.*)", page, re.M).groups()
+    step("the manual's lines start kbroker-web.service",
+         *(line.replace("10.0.0.1", one.address) for line in lines))
     say(comes_true(lambda: "\nkbroker_cluster_voters_up" in metrics(), pause=3),
-        "the manual's kbroker-web.service, which is not root, knows of the voters", read(LOG))
+        "the service, which is not root, reports the voters", read(LOG))
 
 
 def shutdown():

@@ -114,6 +114,25 @@ def tier(machine):
                  "[ $(systemctl show -P NRestarts kbroker-tier) = 0 ]")
 
 
+def web(machine):
+    def get(path):
+        return ("curl -sf -H \"Authorization: Bearer $(cat /var/lib/kbroker-web/token)\" "
+                f"127.0.0.1:9308/{path}")
+
+    machine.step("kbroker-web.service serves metrics, without root",
+                 "kbroker topic create public --mode 0644", "echo shown >/dev/kbroker/public/0",
+                 "systemctl start kbroker-web", until(f"{get('metrics')} | grep -q public"),
+                 "[ $(stat -c %u /proc/$(systemctl show -P MainPID kbroker-web)) != 0 ]")
+    machine.step("it reads the records that all users may read",
+                 f"{get('records?topic=public')} | grep shown")
+    machine.step("it stays up while the broker is stopped", "systemctl stop kbroker",
+                 get("metrics"), "systemctl start kbroker",
+                 "[ $(systemctl show -P NRestarts kbroker-web) = 0 ]")
+    machine.step("it is not restarted with wrong options", f"echo OPTIONS=--wrong >{ETC}/web.conf",
+                 "{ systemctl restart kbroker-web || true; }",
+                 until("systemctl is-failed kbroker-web"))
+
+
 def run(*parts):
     """Boot a machine, create a cluster of one stopped node, and call each part with the machine."""
     add_bridge()

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""The units of a worker, of a transform, of the backups, of a mirror and of tiered storage."""
+"""The units of a worker, a transform, the backups, a mirror, tiered storage and the web page."""
 import re
 
 from systemd_lib import LOG, TOP, UNITS, need_own_machine, read, write
 from tap import equal
-from units_lib import ETC, HOME, mirror, run, start_broker, tier, until
+from units_lib import ETC, HOME, mirror, run, start_broker, tier, until, web
 
 PLACE = f"{HOME}/place"
 BACK_UP = "(systemctl reset-failed kbroker-backup; systemctl start kbroker-backup)"
@@ -91,4 +91,4 @@ def upgraded_tier(machine):
                  "mv new kbroker", upgrade, f"readlink /proc/{pid}/exe | grep 'kbroker$'")
 
 
-run(start_broker, worker, transform, backup, mirror, tier, upgraded_tier)
+run(start_broker, worker, transform, backup, mirror, tier, upgraded_tier, web)
