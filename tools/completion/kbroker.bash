@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# bash completion for kbroker(8), which prints the possible words itself
+# bash completion for kbroker(8) and kbroker-serve(8), which print the possible words themselves
 
 _kbroker()
 {
@@ -30,4 +30,4 @@ _kbroker()
 	done < <("${COMP_WORDS[0]}" completion words -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
 }
 
-complete -F _kbroker kbroker
+complete -F _kbroker kbroker kbroker-serve

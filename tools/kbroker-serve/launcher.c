@@ -129,7 +129,7 @@ static void lost(struct launcher *l, const char *how)
 	if (l->phase == STARTING || l->console.has_panicked)
 		ks_console_print_last(&l->console);
 	if (!l->plan.temporary)
-		hint = kb_asprintf("%s/kernel.log has its messages%s", l->plan.data,
+		hint = kb_asprintf("'kbroker-serve logs --data %s' shows its log%s", l->plan.data,
 				   l->phase == STARTING ? "" :
 				   "; the next start recovers the logs");
 	end(l, kb_fail(0, hint, "the broker exited unexpectedly (%s)", how));

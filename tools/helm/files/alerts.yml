@@ -135,7 +135,7 @@ groups:
           severity: critical
         annotations:
           summary: "The disk of {{ $labels.instance }} is failing"
-          description: "A sync of the disk has failed. See journalctl -k."
+          description: "A sync of the disk has failed. See the broker's log."
       - alert: KbrokerUnderReplicated
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 10m
@@ -267,7 +267,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.place }} has received no complete backup from {{ $labels.instance }} for too long"
-          description: "journalctl -u kbroker-backup shows the reason."
+          description: "The log of the backup job shows the reason."
       - alert: KbrokerMirrorNotRunning
         expr: kbroker_mirror_running == 0
         for: 5m

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/served.h"
 #include "kbroker-mirror/compare/compare.h"
 #include "kbroker-mirror/compare/promote.h"
 #include "kbroker-mirror/configs.h"
@@ -406,7 +407,7 @@ static void tidy_up(struct kb_promotion *p)
 		if (err == -EBUSY)
 			kb_remark("the mirror %s has no topics left, "
 				  "and warns if the source receives more records", p->name);
-		if (!access(saved, F_OK))
+		if (!access(saved, F_OK) && !kb_is_served())
 			kb_remark("'systemctl disable --now kbroker-mirror@%s' stops the mirror",
 				  p->name);
 	}
@@ -488,7 +489,7 @@ static int refuse_unstarted(const struct kb_patterns *asked)
 				counts |= kb_mirror_has_topic(&mirror, asked->list[n]);
 			if (counts && access(state, F_OK))
 				ret = kb_fail(ENOENT,
-					      "start it with systemctl, or remove it with 'kbroker mirror delete'",
+					      "start it, or remove it with 'kbroker mirror delete'",
 					      "the mirror %s is saved, but has never run", mirror.name);
 			free(state);
 		}

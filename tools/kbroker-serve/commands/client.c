@@ -14,6 +14,7 @@
 #include "kbroker.h"
 #include "kbroker-serve/base/process.h"
 #include "kbroker-serve/directory/directory.h"
+#include "kbroker-serve/directory/search.h"
 #include "kbroker-serve/files/keys.h"
 #include "kbroker-serve/machine/boot_files.h"
 #include "kbroker-serve/settings/listeners.h"
@@ -221,6 +222,15 @@ bool ks_client_has_broker(void)
 	return found;
 }
 
+const char *ks_client_directory(void)
+{
+	const struct kb_cmd *was = use_own_options();
+	const char *path = ks_search();
+
+	kb.cmd = was;
+	return path;
+}
+
 static void add_variable(struct ks_frame *frame, const char *text)
 {
 	if (strchr(text, '='))
@@ -237,7 +247,7 @@ static void send_variables(int fd, struct ks_frame *frame)
 
 	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
 		add_variable(frame, usual[i]);
-	for (size_t i = 0; (text = kb_opt_nth("env", i)); i++)
+	for (size_t i = 0; kb_opt_known("env") && (text = kb_opt_nth("env", i)); i++)
 		add_variable(frame, text);
 	kb.cmd = was;
 	ks_send(fd, KS_VARIABLES, frame->body, frame->len);

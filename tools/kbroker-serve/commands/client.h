@@ -29,6 +29,8 @@ struct ks_command {
 
 /** ks_client_has_broker() - whether that broker is running; this reports nothing */
 bool ks_client_has_broker(void);
+/** ks_client_directory() - return its data directory as ks_search() does */
+const char *ks_client_directory(void);
 /** ks_client_run() - return the exit status of @command */
 int ks_client_run(struct ks_command *command);
 /** ks_client_read() - return the text of a file inside, to be freed; or NULL (reported) */

@@ -19,6 +19,9 @@
 #include "kbroker-serve/files/keys.h"
 #include "kernel/configs.h"
 #include "paths.h"
+#include "report.h"
+
+#define COMPLETION_MS 3000
 
 /**
  * struct line - the command line for the guest
@@ -71,7 +74,7 @@ static int take_value(struct line *line, const char *kind, const char *value)
 	const char *inside;
 
 	if (!strcmp(value, "-") && (is_file || begins(kind, "TOKEN"))) {
-		line->command.reads_input = !is_one_of("report,bench");
+		line->command.reads_input = !is_one_of("bench");
 		/* For the other commands, that is the name of a file. */
 		if (is_one_of("produce,user,oauth,cluster,bench report"))
 			return KB_OK;
@@ -116,8 +119,8 @@ static int take_arguments(struct line *line, int argc, char **argv)
 {
 	const char *kind = kb.cmd->args;
 
-	/* Without a name, these create their file in the current directory. */
-	if (!argc && is_one_of("report,bench report") && !ks_path_inside("."))
+	/* Without a name, this creates its file in the current directory. */
+	if (!argc && is_one_of("bench report") && !ks_path_inside("."))
 		return KB_REFUSED;
 	for (int i = 0; i < argc; i++) {
 		if (take_value(line, kind + (*kind == '['), argv[i]))
@@ -287,6 +290,26 @@ static char **whole_line(char **words)
 	return ks_words(&all);
 }
 
+/* The shell must neither wait for a broker nor get an error. */
+static int complete(char **typed)
+{
+	struct ks_frame request = { KS_EXEC };
+	char *names, *name;
+
+	if (!ks_client_has_broker())
+		return KB_OK;
+	ks_word(&request, "/");
+	ks_word(&request, "kbroker");
+	while (*typed)
+		ks_word(&request, "%s", *typed++);
+	kb_errors_mute(true);
+	ks_client_collect(&request, COMPLETION_MS, &names);
+	while ((name = strsep(&names, "\n")))
+		if (*name)
+			puts(kb_disarm(name));
+	return kb_out_check();
+}
+
 int kb_serve_inside(char **typed, int argc, char **argv)
 {
 	struct line line = { typed, .command.failed = KB_REFUSED };
@@ -294,6 +317,10 @@ int kb_serve_inside(char **typed, int argc, char **argv)
 
 	if (is_one_of("version") && !ks_client_has_broker())
 		return kb.cmd->run(argc, argv);
+	if (is_one_of("report"))
+		return ks_report(argc ? argv[0] : NULL);
+	if (is_one_of("completion"))
+		return complete(typed);
 	if (is_one_of("web"))
 		return kb_fail(EINVAL, kb_asprintf("'%s status' prints its address", kb.via),
 			       "the broker serves its web page itself");

@@ -17,7 +17,6 @@
 #include "kbroker.h"
 #include "volume.h"
 
-#define TEMPORARY	"kbroker-serve-tmp."
 /* The processes of a killed launcher need a moment to end. */
 #define LOCK_WAIT_MS	2000
 /* A launcher that was started at the same moment as its client has no socket yet. */
@@ -122,7 +121,7 @@ static void remove_socket(int dir)
 
 static void remove_temporary(const char *path, int dir)
 {
-	static const char *const names[] = { "kernel.log", "kernel.log.1", "lock" };
+	static const char *const names[] = { KS_LOG, KS_OLD_LOG, "lock" };
 
 	remove_socket(dir);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
@@ -133,7 +132,7 @@ static void remove_temporary(const char *path, int dir)
 /* A killed launcher leaves a few small files. It had its lock before it made its socket. */
 static void sweep(const char *base)
 {
-	char *pattern = kb_asprintf("%s/" TEMPORARY "*/socket", base), *path;
+	char *pattern = kb_asprintf("%s/" KS_TEMPORARY "*/socket", base), *path;
 	glob_t found = { 0 };
 	struct stat st;
 	int dir, lock;
@@ -162,7 +161,7 @@ static int create(struct ks_plan *plan)
 	if (!plan->temporary)
 		return make_parents(kb_asprintf("%s/", plan->data), true);
 	sweep(base);
-	plan->data = kb_asprintf("%s/" TEMPORARY "XXXXXX", kb_full_path(base));
+	plan->data = kb_asprintf("%s/" KS_TEMPORARY "XXXXXX", kb_full_path(base));
 	return mkdtemp(plan->data) ? 0 : errno;
 }
 

@@ -6,6 +6,10 @@
 #include "host/serve_socket.h"
 #include "kbroker-serve/plan.h"
 
+#define KS_TEMPORARY	"kbroker-serve-tmp."
+#define KS_LOG		"kernel.log"
+#define KS_OLD_LOG	"kernel.log.1"
+
 /**
  * struct ks_directory - an open data directory
  * @fd: the directory

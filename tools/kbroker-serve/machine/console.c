@@ -6,6 +6,7 @@
 
 #include "console.h"
 #include "kbroker.h"
+#include "kbroker-serve/directory/directory.h"
 #include "kbroker-serve/protocol/protocol.h"
 
 #define LOG_SIZE_MAX (4 << 20)
@@ -13,9 +14,9 @@
 /* A broker also runs without its log, as on a full disk. */
 void ks_console_open(struct ks_console *console, int dir)
 {
-	renameat(dir, "kernel.log", dir, "kernel.log.1");
+	renameat(dir, KS_LOG, dir, KS_OLD_LOG);
 	console->dir = dir;
-	console->log = openat(dir, "kernel.log", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	console->log = openat(dir, KS_LOG, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	console->logged = 0;
 }
 

@@ -3,13 +3,20 @@
  * "kbroker completion": the shell's script passes the words typed so far to
  * "completion words", which prints what may follow. It uses the command table, the
  * device directory for topics and partitions, and the kernel for groups and listeners.
+ * For a command that runs inside kbroker-serve, it asks that broker for these names.
  */
 #include <dirent.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "completion_script.h"
 #include "kbroker.h"
 #include "kernel/nl.h"
+
+/* The index of the object's word, if the command is to run inside kbroker-serve; otherwise -1 */
+static int inside = -1;
+/* The next word is a name that only that broker has. */
+static bool needs_broker;
 
 static bool starts(const char *word, const char *prefix)
 {
@@ -48,8 +55,9 @@ static void offer_opts(const struct kb_opt *opts, const char *prefix)
 static void offer_dir(const char *path, const char *prefix)
 {
 	struct dirent *ent;
-	DIR *dir = opendir(path);
+	DIR *dir = inside < 0 ? opendir(path) : NULL;
 
+	needs_broker = inside >= 0;
 	if (!dir)
 		return;
 	while ((ent = readdir(dir)))
@@ -78,7 +86,8 @@ static void offer_dump(uint8_t cmd, kb_nl_handler offer_one, const char *prefix)
 	struct nl_msg *msg;
 	struct kb_nl nl;
 
-	if (kb_nl_connect(&nl))
+	needs_broker = inside >= 0;
+	if (needs_broker || kb_nl_connect(&nl))
 		return;
 	/* The shell must not wait for a broker that is still loading, as kb_nl_call() would. */
 	msg = kb_nl_request(&nl, cmd, NLM_F_DUMP);
@@ -155,13 +164,50 @@ static void offer_positional(const struct kb_cmd *cmd, int index, const char *to
 	}
 }
 
+/* Only --data, --port and --env can stand between "serve" and the object. */
+static int ask_broker(int serve, int argc, char **argv)
+{
+	char **line = kb_alloc((argc + 4) * sizeof(*line)), **rest;
+	int count, ret;
+
+	line[0] = "completion";
+	line[1] = "words";
+	line[2] = "--";
+	memcpy(line + 3, argv + inside, (argc - inside) * sizeof(*line));
+	line[3 + argc - inside] = NULL;
+	ret = kb_opts_parse(inside - serve, argv + serve, kb_serve_exec_opts, 0, &rest, &count);
+	if (ret == KB_OK) {
+		free(rest);
+		ret = kb_serve_inside(line, 0, NULL);
+	}
+	free(line);
+	return ret;
+}
+
+/* The broker of kbroker-serve serves its web page itself. */
+static bool runs_inside(const struct kb_object *obj)
+{
+	return obj && strcmp(obj->name, "serve") && strcmp(obj->name, "web");
+}
+
+static void offer_after_serve(const char *prefix)
+{
+	for (const struct kb_cmd *cmd = kb_cmds_serve + 1; cmd->run; cmd++)
+		offer(cmd->name, prefix);
+	for (const struct kb_object *obj = kb_objects; obj->name; obj++)
+		if (runs_inside(obj))
+			offer(obj->name, prefix);
+}
+
 static int cmd_words(int argc, char **argv)
 {
 	const char *broker = KB_BROKER_DEFAULT, *topic = NULL, *cur = argc ? argv[argc - 1] : "";
-	const struct kb_object *obj = NULL;
-	const struct kb_cmd *cmd = NULL;
+	/* In "kbroker-serve completion", the words begin after "serve". */
+	const struct kb_object *obj = kb.via ? kb_object_find("serve") : NULL;
+	const struct kb_cmd *cmd = obj ? kb_cmds_serve : NULL;
 	const struct kb_opt *opt = NULL;
-	int i, words = 0;
+	int i, words = 0, serve = 0;
+	bool has_program = false;
 
 	for (i = 0; i < argc - 1; i++) {
 		const char *word = argv[i];
@@ -170,6 +216,9 @@ static int cmd_words(int argc, char **argv)
 			if (!strcmp(opt->name, "broker"))
 				broker = word;
 			opt = NULL;
+		} else if (cmd == kb_cmds_serve && (has_program || !strcmp(word, "--"))) {
+			words += has_program;
+			has_program = true;
 		} else if (word[0] == '-' && word[1]) {
 			opt = cmd ? find_opt(cmd->opts, word) : NULL;
 			if (!opt)
@@ -181,6 +230,11 @@ static int cmd_words(int argc, char **argv)
 			if (!obj)
 				return KB_OK;
 			cmd = kb_cmd_find(obj, NULL);
+			serve = i + 1;
+		} else if (cmd == kb_cmds_serve && runs_inside(kb_object_find(word))) {
+			obj = kb_object_find(word);
+			cmd = kb_cmd_find(obj, NULL);
+			inside = i;
 		} else if (!cmd || (!cmd->name && !words && kb_cmd_find(obj, word))) {
 			cmd = kb_cmd_find(obj, word);
 			if (!cmd)
@@ -193,6 +247,8 @@ static int cmd_words(int argc, char **argv)
 	}
 	if (opt) {
 		offer_argument(opt->arg, topic, broker, cur);
+	} else if (has_program) {
+		puts(words ? ":file" : ":command");
 	} else if (cur[0] == '-') {
 		if (cmd)
 			offer_opts(cmd->opts, cur);
@@ -200,6 +256,8 @@ static int cmd_words(int argc, char **argv)
 	} else if (!obj) {
 		for (obj = kb_objects; obj->name; obj++)
 			offer(obj->name, cur);
+	} else if (cmd == kb_cmds_serve) {
+		offer_after_serve(cur);
 	} else if (!cmd) {
 		for (cmd = obj->cmds; cmd->run; cmd++)
 			offer(cmd->name, cur);
@@ -208,7 +266,7 @@ static int cmd_words(int argc, char **argv)
 			offer(cmd[i].name, cur);
 		offer_positional(cmd, words, topic, broker, cur);
 	}
-	return kb_out_check();
+	return needs_broker ? ask_broker(serve, argc, argv) : kb_out_check();
 }
 
 static int cmd_bash(int argc, char **argv)

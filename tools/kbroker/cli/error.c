@@ -68,13 +68,27 @@ static char *redirect(const char *text)
 	return longer;
 }
 
+/* The host's kernel log has nothing of a broker in kbroker-serve. This frees @text. */
+static char *redirect_log(char *text)
+{
+	static const char phrase[] = "the kernel log";
+	const char *at = kb.via ? strcasestr(text, phrase) : NULL;
+	char *other;
+
+	if (!at)
+		return text;
+	other = kb_asprintf("%.*s'%s logs'%s", (int)(at - text), text, kb.via, at + strlen(phrase));
+	free(text);
+	return other;
+}
+
 /* Only a hint can be replaced as a whole, because any other text begins with a fact. */
 static char *advise(const char *text, bool is_hint)
 {
 	char *copy = kb_strdup(text), *advice;
 	const char *instead = kb.trim ? kb.trim(copy) : NULL;
 
-	advice = redirect(is_hint && instead ? instead : copy);
+	advice = redirect_log(redirect(is_hint && instead ? instead : copy));
 	free(copy);
 	return advice;
 }

@@ -43,6 +43,11 @@ static const struct refusal own_epoch = {
 	"a broker gets a new epoch each time it starts",
 };
 
+bool kb_is_served(void)
+{
+	return !access(KB_GUEST_MARK, F_OK);
+}
+
 /* Returns the enum kb_served that apply. The guest has a file with one word for each node. */
 static unsigned int situation(void)
 {
@@ -51,7 +56,7 @@ static unsigned int situation(void)
 	char path[256], word[16] = "";
 	FILE *file;
 
-	if (access(KB_GUEST_MARK, F_OK))
+	if (!kb_is_served())
 		return 0;
 	snprintf(path, sizeof(path), KB_GUEST_MARK ".%s", name);
 	file = fopen(path, "re");
@@ -133,4 +138,30 @@ const char *kb_served_trim(char *text)
 		memmove(at, end, strlen(end) + 1);
 	}
 	return NULL;
+}
+
+char *kb_served_command(char *command)
+{
+	static const struct {
+		const char *start;
+		const char *instead;
+	} others[] = {
+		{ "journalctl -e -u kbroker-backup", "backup --help" },
+		{ "journalctl -e -u kbroker-mirror", "mirror list" },
+		{ "journalctl -e -u kbroker-tier", "tier list" },
+		{ "journalctl", "logs" },
+		{ "systemctl start kbroker-backup", "backup --help" },
+		{ "timedatectl", "exec date" },
+		{ "df ", "exec df -h /var/lib/kbroker" },
+	};
+
+	for (size_t i = 0; command && i < ARRAY_SIZE(others); i++) {
+		if (strncmp(command, others[i].start, strlen(others[i].start)))
+			continue;
+		if (!kb_is_served())
+			break;
+		free(command);
+		return kb_asprintf("%s %s", kb.via ?: "kbroker-serve", others[i].instead);
+	}
+	return command;
 }

@@ -8,6 +8,17 @@
 
 #include <stdbool.h>
 
+/** kb_is_served() - whether this process runs inside kbroker-serve, which has no systemd */
+bool kb_is_served(void);
+
+/**
+ * kb_served_command() - adapt the command of a finding to kbroker-serve
+ * @command: the allocated command, which is freed if it is replaced; or NULL
+ *
+ * Return: @command, or a new one if it needs systemd or the host's programs.
+ */
+char *kb_served_command(char *command);
+
 /** kb_served_check() - refuse kb.cmd if it is marked for this broker; KB_OK or KB_REFUSED */
 int kb_served_check(void);
 

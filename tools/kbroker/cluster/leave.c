@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/served.h"
 #include "cluster/commands.h"
 #include "cluster/goal.h"
 #include "cluster/health.h"
@@ -154,7 +155,9 @@ static int shut_down(void)
 		kb_daemon_dir_remove(dir, true);
 		kb_remark("this node has left the cluster, and is stopped%s%s", logs[0] ?
 			  "; before its broker can join another one, empty " : "", logs);
-		kb_note("if systemd starts it at boot, run 'systemctl disable kbroker kbrokerd'");
+		if (!kb_is_served())
+			kb_note("if systemd starts it at boot, run %s",
+				"'systemctl disable kbroker kbrokerd'");
 	}
 	free(dir);
 	return ret;

@@ -12,7 +12,6 @@
 #include "host/serve_socket.h"
 #include "kbroker.h"
 
-#define SERVICE_DATA	"/var/lib/kbroker-serve"
 #define USUAL_PORT	9092
 
 /* ---- paths ---- */
@@ -137,7 +136,7 @@ static int connect_usual(int flags)
 		fd = connect_with(own, flags);
 	free(link);
 	free(own);
-	return fd < 0 ? connect_with(SERVICE_DATA, flags) : fd;
+	return fd < 0 ? connect_with(KS_SERVICE_DATA, flags) : fd;
 }
 
 int ks_socket_connect_usual(void)

@@ -14,6 +14,7 @@
 #include <sys/un.h>
 
 #define KS_DATA_VARIABLE "KBROKER_SERVE_DATA"
+#define KS_SERVICE_DATA "/var/lib/kbroker-serve"
 
 /** ks_variable() - the value of an environment variable, or NULL if it is empty */
 const char *ks_variable(const char *name);

@@ -72,7 +72,7 @@ static int failed(const struct progress *p, const char *what)
 	if (p->error == ENOSPC)
 		hint = "free space on the broker's disk";
 	else if (p->error == EIO)
-		hint = "see the kernel's log (dmesg) for the disk's error";
+		hint = "the kernel log has the disk's error";
 	else if (p->error == EBADMSG)
 		hint = "with the broker stopped, 'kbroker repair DIR' shows what can be recovered";
 	else if (p->error == ETIMEDOUT)

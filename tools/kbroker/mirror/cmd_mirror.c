@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/served.h"
 #include "kbroker.h"
 #include "kernel/device.h"
 #include "program.h"
@@ -55,7 +56,10 @@ static int save(const struct kb_mirror *mirror)
 	bool existed = !access(path, F_OK);
 	int ret = kb_mirror_check(mirror) ?: kb_mirror_save(mirror, path);
 
-	if (!ret)
+	if (!ret && kb_is_served())
+		kb_remark("saved %s until the broker stops; 'kbroker mirror run %s' runs it", path,
+			  mirror->name);
+	else if (!ret)
 		kb_remark("saved %s; 'systemctl %s kbroker-mirror@%s' runs it", path,
 			  existed ? "restart" : "enable --now", mirror->name);
 	if (!ret && kb.netns)
@@ -224,7 +228,7 @@ static int cmd_delete(int argc, char **argv)
 	kb_mirrors_free(&mirrors);
 	err = kb_mirror_status_open(&publisher, kb_broker_name(), argv[0]);
 	if (err == -EBUSY)
-		return kb_fail(err,
+		return kb_fail(err, kb_is_served() ? "stop its process first" :
 			       "stop it first, "
 			       "for example with 'systemctl disable --now kbroker-mirror@NAME'",
 			       "the mirror %s is running", argv[0]);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/served.h"
 #include "common/expiry.h"
 #include "node/notice_list.h"
 
@@ -15,6 +16,7 @@ void kb_notices_put(struct kb_notices *all, const struct kb_notice *notice)
 	for (; at && all->list[at - 1].level < notice->level; at--)
 		all->list[at] = all->list[at - 1];
 	all->list[at] = *notice;
+	all->list[at].command = kb_served_command(notice->command);
 }
 
 bool kb_notice_is(const struct kb_notice *notice, const char *kind)

@@ -76,6 +76,15 @@ static const struct kb_opt status_opts[] = {
 static const struct kb_opt ready_opts[] = { KB_OPTS_READY, OPT_DATA, OPT_PORT, { 0 } };
 static const struct kb_opt which_opts[] = { OPT_DATA, OPT_PORT, { 0 } };
 
+static const struct kb_opt logs_opts[] = {
+	{ "follow", 'f', NULL, "keep printing new messages, also across restarts" },
+	{ "daemon", 0, NULL, "print the logs of the cluster's daemons instead" },
+	OPT_DATA,
+	OPT_PORT,
+	{ "temporary", 0, NULL, "select the broker that runs with --temporary" },
+	{ 0 }
+};
+
 static const struct kb_opt token_opts[] = {
 	{ "cluster-id", 0, "UUID", "use this cluster id (default: a new one)" },
 	{ 0 }
@@ -99,6 +108,8 @@ const struct kb_cmd kb_cmds_serve[] = {
 	  status_opts, kb_serve_status },
 	{ "ready", NULL, "check or wait until all nodes serve and their replicas are in sync",
 	  ready_opts, kb_serve_ready },
+	{ "logs", NULL, "print the broker's log, even if the broker is not running", logs_opts,
+	  kb_serve_logs },
 	{ "advertise", "ADDRESS...", "change the advertised HOST:PORT, one per node",
 	  which_opts, kb_serve_advertise },
 	{ "node", "ACTION N", "stop, crash, cut off or start node N, or 'leader TOPIC/PARTITION'",

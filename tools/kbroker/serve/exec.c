@@ -27,6 +27,11 @@ int kb_serve_ready(int argc, char **argv)
 	return kb_serve_run(argc, argv);
 }
 
+int kb_serve_logs(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
+
 int kb_serve_advertise(int argc, char **argv)
 {
 	return kb_serve_run(argc, argv);

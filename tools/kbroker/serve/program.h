@@ -10,6 +10,7 @@ int kb_serve_run(int argc, char **argv);
 int kb_serve_exec(int argc, char **argv);
 int kb_serve_status(int argc, char **argv);
 int kb_serve_ready(int argc, char **argv);
+int kb_serve_logs(int argc, char **argv);
 int kb_serve_advertise(int argc, char **argv);
 int kb_serve_node(int argc, char **argv);
 int kb_serve_token(int argc, char **argv);

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "backup/store/s3_config.h"
+#include "cli/served.h"
 #include "kbroker.h"
 #include "tier/run.h"
 #include "tier/session.h"
@@ -72,7 +73,8 @@ static int await_broker(struct kb_nl *nl, struct kb_survey *survey, int *fd)
 		if (*fd >= 0)
 			break;
 		if (*fd == -EBUSY && ++busy > BUSY_ROUNDS)
-			return kb_fail(EBUSY, "'systemctl status kbroker-tier' may show it",
+			return kb_fail(EBUSY, kb_is_served() ? "--remote-storage has started it" :
+				       "'systemctl status kbroker-tier' may show it",
 				       "another 'kbroker tier run' already serves this broker");
 		if (*fd != -EBUSY && *fd != -ENODEV && *fd != -EAGAIN && *fd != -ENOENT)
 			return kb_nl_refused(nl, *fd, NULL, "cannot serve the remote storage");

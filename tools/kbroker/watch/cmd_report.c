@@ -21,9 +21,11 @@
 
 #include "broker/config_file.h"
 #include "cli/json.h"
+#include "cli/served.h"
 #include "kbroker.h"
 #include "kernel/device.h"
 #include "node/daemon.h"
+#include "watch/cmd_report.h"
 
 /* Bytes of one command's output, and how long it may take */
 #define OUT_MAX		(1 << 20)
@@ -32,7 +34,7 @@
 /* For the shell. $conf is the broker's configuration file, $dir the directory in it, $daemon its daemon's. */
 static const char *const commands[] = {
 	"kbroker version",
-	"uname -srvm; . /etc/os-release && echo \"$PRETTY_NAME\"; uptime; nproc",
+	"uname -srvm; grep -s PRETTY_NAME /etc/os-release; uptime; nproc",
 	"cat /proc/sys/kernel/tainted /proc/meminfo",
 	"grep -s . /proc/pressure/*",
 	"dpkg-query -W 'kbroker*' 'libkbroker*' 'linux-image-*' 'linux-headers-*'",
@@ -71,6 +73,20 @@ static const char *const commands[] = {
 	"journalctl --no-hostname -q -n 500 -k -b -1",
 };
 
+/* kbroker-serve has no packages, units or configuration file, and its logs are elsewhere. */
+static bool needs_host(const char *command)
+{
+	static const char *const starts[] = {
+		"dpkg-query", "dkms", "find /var/lib/dkms", "systemctl", "journalctl",
+		"kbroker broker start", "tail -n 1000",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(starts); i++)
+		if (!strncmp(command, starts[i], strlen(starts[i])))
+			return true;
+	return false;
+}
+
 /* The end of a setting's name that has a secret, as in "ssl.keystore.password" */
 static const char *const secrets[] = { "password", "passwd", "secret", "token", "jaas.config", "credentials" };
 
@@ -93,7 +109,7 @@ static char *secret_in(char *line)
 	return NULL;
 }
 
-static void print_masked(FILE *out, char *text)
+void kb_report_add(FILE *out, char *text)
 {
 	char *line, *next, *secret;
 
@@ -136,11 +152,12 @@ static const char *read_all(int fd, char *text)
 	return why;
 }
 
-static void run_command(FILE *out, const char *command, char *text)
+void kb_report_run(FILE *out, const char *command)
 {
 	/* the commands are shown as users type them, but mean this program and its broker */
 	char *script = kb_asprintf("kbroker() { \"$exe\" --color never --broker \"$broker\" \"$@\"; }\n%s", command);
 	char *const argv[] = { "sh", "-c", script, NULL };
+	char *text = kb_alloc(OUT_MAX + 1);
 	posix_spawn_file_actions_t files;
 	posix_spawnattr_t attr;
 	extern char **environ;
@@ -165,7 +182,7 @@ static void run_command(FILE *out, const char *command, char *text)
 	close(fds[1]);
 	if (!err) {
 		why = read_all(fds[0], text);
-		print_masked(out, text);
+		kb_report_add(out, text);
 		if (why)
 			fprintf(out, "[%s]\n", why);
 		if (why)
@@ -177,6 +194,8 @@ static void run_command(FILE *out, const char *command, char *text)
 out:
 	if (err)
 		fprintf(out, "[cannot run it: %s]\n", strerror(err));
+	fflush(out);
+	free(text);
 	free(script);
 }
 
@@ -208,58 +227,90 @@ static char *default_name(void)
 	return kb_asprintf("kbroker-report-%s.txt", when);
 }
 
-static int cmd_report(int argc, char **argv)
+static int create_file(const char *path, void (*collect)(FILE *out))
 {
-	char *path = argc ? kb_strdup(argv[0]) : default_name(), *text;
-	struct kb_progress progress;
-	struct kb_json js;
-	int fd, err;
-	FILE *out;
-	size_t i;
-
 	/* names of clients and topics are not for everybody on this machine */
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	out = fd < 0 ? NULL : fdopen(fd, "w");
-	if (!out) {
-		err = errno;
-		kb_fail(err, err == EEXIST ? "give another name" : NULL, "cannot create %s: %s", path, strerror(err));
-		free(path);
-		return KB_REFUSED;
-	}
-	kb_signals_catch();
-	set_variables();
-	text = kb_alloc(OUT_MAX + 1);
-	kb_progress_start(&progress, "collecting");
-	for (i = 0; i < ARRAY_SIZE(commands) && !kb_interrupted(); i++) {
-		kb_progress_update(&progress, i, ARRAY_SIZE(commands), "%.40s", commands[i]);
-		run_command(out, commands[i], text);
-	}
-	kb_progress_end(&progress);
-	free(text);
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), err;
+	FILE *out = fd < 0 ? NULL : fdopen(fd, "w");
+
+	if (!out)
+		return kb_fail(errno, errno == EEXIST ? "give another name" :
+			       "name a file in another directory, or '-' for standard output",
+			       "cannot create %s: %s", path, strerror(errno));
+	collect(out);
 	err = ferror(out) ? EIO : 0;
 	if (fclose(out))
 		err = errno;
-	if (err || kb_interrupted()) {
-		unlink(path);
-		kb_fail(err, NULL, "cannot write %s: %s", path, err ? strerror(err) : "interrupted");
-		free(path);
-		return KB_REFUSED;
-	}
-	if (kb.json) {
-		kb_json_init(&js, stdout, true);
-		kb_json_object(&js, NULL);
-		kb_json_string(&js, "file", path);
-		kb_json_object_end(&js);
-		kb_json_finish(&js);
-	} else {
+	if (!err && !kb_interrupted())
+		return KB_OK;
+	unlink(path);
+	return kb_fail(err, NULL, "cannot write %s: %s", path, err ? strerror(err) : "interrupted");
+}
+
+static void print_name(const char *path)
+{
+	struct kb_json js;
+
+	if (!kb.json) {
 		printf("%s\n", path);
+		return;
 	}
-	if (geteuid())
-		kb_remark("the report is incomplete, because the command was not run as root");
-	kb_note("It contains names of topics, groups and users, and addresses: review it before "
-		"you send it.");
+	kb_json_init(&js, stdout, true);
+	kb_json_object(&js, NULL);
+	kb_json_string(&js, "file", path);
+	kb_json_object_end(&js);
+	kb_json_finish(&js);
+}
+
+int kb_report_write(const char *name, void (*collect)(FILE *out))
+{
+	char *path = name ? kb_strdup(name) : default_name();
+	int ret;
+
+	kb_signals_catch();
+	if (!strcmp(path, "-")) {
+		collect(stdout);
+		ret = kb_interrupted() ? kb_fail(EINTR, NULL, "interrupted") : KB_OK;
+	} else {
+		ret = create_file(path, collect);
+		if (ret == KB_OK)
+			print_name(path);
+	}
 	free(path);
-	return kb_out_check();
+	if (ret == KB_OK)
+		kb_note("The report contains addresses, and names of topics, groups and users. %s",
+			"Read it before you send it.");
+	return ret ?: kb_out_check();
+}
+
+static void collect(FILE *out)
+{
+	bool is_served = kb_is_served();
+	struct kb_progress progress;
+
+	set_variables();
+	kb_progress_start(&progress, "collecting");
+	for (size_t i = 0; i < ARRAY_SIZE(commands) && !kb_interrupted(); i++) {
+		if (out != stdout)
+			kb_progress_update(&progress, i, ARRAY_SIZE(commands), "%.40s",
+					   commands[i]);
+		if (!is_served || !needs_host(commands[i]))
+			kb_report_run(out, commands[i]);
+	}
+	/* With --nodes there are several daemons. */
+	if (is_served)
+		kb_report_run(out, "find /var/lib/kbroker -maxdepth 2 -path '*/daemon*/log' "
+			      "-exec tail -v -n 1000 {} +");
+	kb_progress_end(&progress);
+}
+
+static int cmd_report(int argc, char **argv)
+{
+	int ret = kb_report_write(argc ? argv[0] : NULL, collect);
+
+	if (ret == KB_OK && geteuid())
+		kb_remark("the report is incomplete, because the command was not run as root");
+	return ret;
 }
 
 const struct kb_cmd kb_cmds_report[] = {

@@ -145,6 +145,9 @@ static char *start_command(const struct kb_watch *watch)
 		return kbroker("broker restart");
 	if (watch->last_member)
 		return kbroker("cluster start");
+	/* Only a restart of kbroker-serve brings up its broker with the listeners. */
+	if (kb_is_served())
+		return kb_strdup(KERNEL_LOG);
 	if (kb_start_hint(NULL))
 		return kbroker("broker start");
 	return kbroker_about("broker start --dir %s", watch->last_dir ? watch->last_dir : "/var/lib/kbroker",

@@ -13,6 +13,7 @@
 
 #include "backup/restore/restoring.h"
 #include "backup/source.h"
+#include "cli/served.h"
 #include "tier/topic_file.h"
 
 /* How long no further partition may be attached */
@@ -329,7 +330,8 @@ static int await_partition(struct kb_restoring *r, struct kb_restore_target *tar
 		if (kb_poll(NULL, 0, PAUSE_MS) && kb_interrupted())
 			return kb_archive_refuse(-EINTR);
 		if (kb_mono_ms() - began > PATIENCE_MS)
-			return kb_fail(ETIMEDOUT,
+			return kb_fail(ETIMEDOUT, kb_is_served() ?
+				       "start each broker with --remote-storage, then try again" :
 				       "start kbroker-tier.service on each broker, then try again",
 				       "%s partition %" PRId32 " was not attached to its tier",
 				       target->name, p);

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * The report has the host, the launcher, "kbroker report" inside, and the log; see report.h. A part
+ * that fails is replaced by the reason.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/version.h"
+#include "cli/first_error.h"
+#include "client.h"
+#include "common/file.h"
+#include "host/serve_socket.h"
+#include "kbroker.h"
+#include "kbroker-serve/directory/search.h"
+#include "logs.h"
+#include "report.h"
+#include "watch/cmd_report.h"
+
+#define LOG_LINES	3000
+#define STATUS_MS	20000
+/* Each step inside ends after 20 seconds, and then prints something. */
+#define SILENCE_MS	60000
+
+/* These run on the host. $dir is the data directory. */
+static const char *const host_commands[] = {
+	"uname -srvm; nproc; grep -s PRETTY_NAME /etc/os-release",
+	"id; ulimit -Hn; grep -s -e MemTotal -e MemAvailable -e Swap /proc/meminfo",
+	"grep -s . /proc/pressure/* /sys/fs/cgroup/memory.max /sys/kernel/security/lsm",
+	"env | grep -E '^(KAFKA|KBROKER)_[A-Za-z0-9_]*=' | cut -d = -f 1 | sort",
+	"[ -n \"$dir\" ] && cd \"$dir\" && pwd && df -hT . && ls -las && cat nodes",
+};
+
+/**
+ * struct parts - what was collected before the file is created
+ * @options: the launcher's options, or NULL
+ * @status: the output of "status --json", or NULL
+ * @inside: the output of "kbroker report", or the reason for its absence
+ * @log: the end of the log, or the reason for its absence
+ */
+static struct parts {
+	char *options;
+	char *status;
+	char *inside;
+	char *log;
+} parts;
+
+static char *ask(const struct ks_frame *request, int timeout_ms, bool *failed)
+{
+	char *text;
+	int status;
+
+	kb_errors_mute(true);
+	status = ks_client_collect(request, timeout_ms, &text);
+	kb_errors_mute(false);
+	*failed = status;
+	if (status < 0)
+		return kb_asprintf("%s[%s]\n", text, kb_first_error());
+	return status ? kb_asprintf("%s[exit status %d]\n", text, status) : text;
+}
+
+/* The value of any NAME=VALUE may be a secret, and so may the arguments of the user's command. */
+static char *read_options(const char *dir)
+{
+	int fd = ks_socket_connect(dir);
+	struct ks_frame line = { 0 };
+	struct ucred peer = { 0 };
+	char *text = kb_strdup(""), *value;
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof(peer) });
+	close(fd);
+	line.body = kt_file_read(kb_asprintf("/proc/%d/cmdline", peer.pid), 1 << 20, &line.len);
+	if (!line.body)
+		return NULL;
+	for (char **word = ks_words(&line); *word && strcmp(*word, "--"); word++) {
+		value = strchr(*word, '=');
+		if (value && !strncmp(*word, "--", 2))
+			value = strchr(value + 1, '=');
+		if (value)
+			value[1] = '\0';
+		text = kb_asprintf("%s%s%s\n", text, kb_disarm(*word), value ? "***" : "");
+	}
+	return text;
+}
+
+/* The address of the web page ends with its token. */
+static void read_status(void)
+{
+	struct ks_frame request = { KS_STATUS };
+	char *token, *end;
+	bool failed;
+
+	ks_word(&request, "status-json");
+	parts.status = ask(&request, STATUS_MS, &failed);
+	token = strstr(parts.status, "/#");
+	end = token ? strchrnul(token, '"') : NULL;
+	if (token)
+		memmove(token + 1, end, strlen(end) + 1);
+}
+
+/* A broker of version 0.6.0 or earlier, which may still run after an upgrade, creates a file "-". */
+static void read_inside(void)
+{
+	struct ks_frame request = { KS_EXEC };
+	bool failed;
+
+	ks_word(&request, "/run");
+	ks_word(&request, "sh");
+	ks_word(&request, "-c");
+	ks_word(&request, "kbroker \"$@\" - && if [ -e ./- ]; then cat ./- && rm ./-; fi");
+	ks_word(&request, "sh");
+	if (kb.netns)
+		ks_word(&request, "--netns=%s", kb.netns);
+	if (kb.broker)
+		ks_word(&request, "--broker=%s", kb.broker);
+	ks_word(&request, "report");
+	parts.inside = ask(&request, SILENCE_MS, &failed);
+	if (failed)
+		kb_warn_hint("send it anyway; it has the log and the host's state",
+			     "the report is incomplete, because the broker did not answer fully");
+}
+
+static void read_parts(void)
+{
+	const char *dir;
+
+	kb_errors_mute(true);
+	dir = ks_client_directory();
+	parts.log = dir ? ks_logs_read(dir, LOG_LINES) : NULL;
+	kb_errors_mute(false);
+	if (!parts.log) {
+		parts.log = kb_asprintf("[%s]\n", kb_first_error());
+		kb_warn("the report has no log: %s", kb_first_error());
+	}
+	setenv("dir", dir ?: "", 1);
+	if (!dir || !ks_search_is_running(dir)) {
+		parts.inside = kb_strdup("[the broker is not running]\n");
+		kb_remark("the broker is not running, so the report lacks its topics and clients");
+		return;
+	}
+	/* The search may have found a broker that a session would not find by itself. */
+	setenv(KS_DATA_VARIABLE, dir, 1);
+	parts.options = read_options(dir);
+	read_status();
+	read_inside();
+}
+
+static void print_part(FILE *out, const char *title, char *text)
+{
+	if (!text)
+		return;
+	fprintf(out, "\n# %s\n", title);
+	kb_report_add(out, text);
+}
+
+/* The guest must not control the terminal, on which the report may be printed. */
+static char *disarmed(char *text)
+{
+	for (char *at = text, end; at && *at; at += !!end) {
+		size_t len = strcspn(at, "\t\n");
+
+		end = at[len];
+		at[len] = '\0';
+		at = kb_disarm(at) + len;
+		*at = end;
+	}
+	return text;
+}
+
+static void collect(FILE *out)
+{
+	fputs("# On the host, with kbroker-serve " KBR_VERSION "\n", out);
+	for (size_t i = 0; i < ARRAY_SIZE(host_commands) && !kb_interrupted(); i++)
+		kb_report_run(out, host_commands[i]);
+	print_part(out, "The launcher's command line", parts.options);
+	print_part(out, "kbroker-serve status --json", disarmed(parts.status));
+	print_part(out, "kbroker-serve logs", parts.log);
+	print_part(out, "Inside", disarmed(parts.inside));
+}
+
+int ks_report(const char *name)
+{
+	/* Ctrl-C ends this process until the file is created, also while the broker hangs. */
+	read_parts();
+	return kb_report_write(name, collect);
+}
