@@ -52,12 +52,32 @@ begin_package()
 	begin_work
 }
 
-# end_package FILE PREFIX SUFFIX: the file takes the place of other versions, and is named
+# end_package FILE PREFIX SUFFIX: the file takes the place of other versions, and is named. SHA256SUMS
+# lists all packages of the directory, which other builds may be changing at the same time.
 end_package()
-{
+(
+	exec 8<"$out"
+	flock 8
 	mv "$1" "$out/$2$version$3"
 	find "$out" -maxdepth 1 -name "$2*$3" ! -name "$2$version$3" -delete
+	(cd "$out" && sha256sum kbroker-*) >"$work/sums"
+	mv "$work/sums" "$out/SHA256SUMS"
 	echo "$out/$2$version$3"
+)
+
+# add_pages DIR [EXTENSION]: all man pages, because they refer to each other and the help names
+# each of them. EXTENSION follows the number of their section. Newer groffs know no font C.
+add_pages()
+{
+	local page section
+
+	for page in "$KB_TOP"/tools/man/*.rst; do
+		page=$(basename "$page" .rst)
+		section=${page##*.}
+		mkdir -p "$1/man$section"
+		sed "/^\.TH /s/$section/&${2:-}/; s/^\.ft C\$/.ft CR/" "$tools/man/$page" \
+			>"$1/man$section/$page${2:-}"
+	done
 }
 
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
@@ -116,5 +136,6 @@ add_portable()
 	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "$arch" "${libraries[@]}" \
 		"${emulator[@]}" "${@:2}" >/dev/null
 	install -m 644 -D -t "$1/doc/licenses/common-licenses" /usr/share/common-licenses/*
-	install -m 644 -t "$1/doc" "$tools/man/kbroker-serve.8"
+	add_pages "$1/man"
+	ln -s ../man/man8/kbroker-serve.8 "$1/doc"
 }
