@@ -91,7 +91,7 @@ def parts():
         restore(name)
         equal(f"a restore goes on only from its own start: {name}", unfinished(name), wanted)
     kbroker("group", "alter", "g", "--config", "share.partition.max.waiting=1", "--config", "share.partition.max.record.locks=1")
-    ends_with("jobs that do not fit make the restore partial", 1, ("restore", PLACE, "few", "--as", "tight"), "so it repeats some")
+    ends_with("jobs that do not fit make the restore partial", 1, ("restore", PLACE, "few", "--as", "tight"), "so the queue repeats some")
     equal("and none is lost", set(UNFINISHED) - set(unfinished("tight")), set())
 
 

@@ -185,7 +185,7 @@ def restore_elsewhere(wanted):
     call("user", "add", "alice", "--password-file", "-", input="another secret\n")
     kbroker("backup", f"{PLACE}-other")
     ends_with("another broker: the restore warns of its defaults and its users", 0, ("restore", PLACE),
-              "timed keeps retention.ms=604800000", 'another user {"name": "alice"}')
+              "timed keeps retention.ms=604800000", 'keeps its user {"name": "alice"}')
     ends_with("it warns of what retention will delete", 0,
               ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.ms=1h", "--let-expire"), "delete up to 1 of the 1 records")
     say(comes_true(lambda: not contents(f"{DEV}/doomed/0")), "which it then does")

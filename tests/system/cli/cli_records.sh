@@ -92,7 +92,7 @@ check_equal "a date, as date writes it" "$(kbroker consume w -e -o "@$(date -Ise
 check_equal "and without the @" "$(kbroker consume w -e -o "$(date -d @1700000004)" | tr '\n' ' ')" "4 5 "
 check_fails "a time where an offset belongs" "log ends at offset 5; if 1700000003 is a time, write @1700000003000" \
 	kbroker consume w -e -o 1700000003
-check_fails "deleting by a time in seconds" "counts seconds, write 1700000003000" \
+check_fails "deleting by a time in seconds" "in seconds, write 1700000003000" \
 	kbroker partition delete-records w --before-time 1700000003
 check_equal "deletes nothing" "$(kbroker consume w -e | wc -l)" 5
 check_equal "--timeout-ms with a unit" "$(kbroker consume w --from-beginning --timeout-ms 0.2s | wc -l)" 5

@@ -189,8 +189,11 @@ static int restore(struct kb_restoring *r)
 			       "because the backup has missing or corrupt objects", incomplete,
 			       incomplete == 1 ? " stays" : "s stay");
 	if (ret == KB_OK && r->partial && !kb_opt_has("accept-partial"))
-		return kb_fail(ENODATA, "--backup chooses another backup; --accept-partial accepts this result",
-			       "the restore is partial: it lacks what is listed above");
+		return kb_fail(ENODATA,
+			       "--backup chooses another backup; "
+			       "--accept-partial accepts this result",
+			       "the restore is partial: "
+			       "it has everything except what is listed above");
 	return ret;
 }
 

@@ -446,7 +446,8 @@ static int print_result(const struct kb_manifest *manifest)
 	}
 	if (kb_manifest_is_partial(manifest) && !kb_opt_has("accept-partial"))
 		return kb_fail(ENODATA, "'kbroker top' shows the causes; --exclude skips a topic",
-			       "backup %s is partial: it lacks what is listed above", manifest->id);
+			       "backup %s is partial: "
+			       "it has everything except what is listed above", manifest->id);
 	return kb_out_check();
 }
 
