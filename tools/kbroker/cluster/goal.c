@@ -178,7 +178,7 @@ static int carry_out(const struct kb_goal *goal, const struct kb_outlook *plan)
 	kb_remark("started; %s", hint);
 	free(hint);
 	if (plan->obstacle[0])
-		kb_warn_hint("the moves continue once this is resolved; --cancel cancels them",
+		kb_warn_hint("the moves continue once this is resolved",
 			     "moves are waiting: %s", plan->obstacle);
 	return KB_OK;
 }

@@ -115,7 +115,8 @@ static void show(struct waiter *waiter, const struct kb_outlook *outlook)
 
 	if (outlook->obstacle[0] && strcmp(outlook->obstacle, waiter->obstacle ?: "")) {
 		clear_bar(waiter);
-		kb_warn_hint("the moves continue once this is resolved; --cancel cancels them",
+		kb_warn_hint("the moves continue once this is resolved; "
+			     "Ctrl-C stops waiting, and shows how to cancel them",
 			     "moves are waiting: %s", outlook->obstacle);
 		free(waiter->obstacle);
 		waiter->obstacle = kb_strdup(outlook->obstacle);

@@ -30,7 +30,9 @@ static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, j
 			json_array_append(missing, setting);
 			json_object_set(present, key, setting);
 		} else if (warn && !json_equal(there, setting)) {
-			kb_warn_hint("to use the one from the backup, "
+			kb_warn_hint(kind == KB_SETTING_OFFSET ?
+				     "'kbroker group reset-offsets' changes an offset" :
+				     "to use the one from the backup, "
 				     "remove the broker's and restore again",
 				     "the broker keeps its %s %s, which differs from the backup",
 				     kb_setting_type(kind), key);
@@ -55,7 +57,9 @@ static int store_missing(struct kb_restoring *r, enum kb_setting_kind kind, json
 
 			if (!kb_restore_leaves_out("passwords"))
 				kb_restore_lacks(r,
-						 "user %s: the backup has no passwords; '--without passwords' accepts that",
+						 "user %s: the backup has no passwords; "
+						 "'--without passwords' accepts that, and "
+						 "'kbroker user add' creates the user",
 						 name);
 			free(name);
 			continue;

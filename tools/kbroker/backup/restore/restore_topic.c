@@ -316,7 +316,9 @@ int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_res
 			       target->name);
 	if (most)
 		kb_warn("retention will delete up to %" PRId64 " of the %" PRId64
-			" records of topic %s once it is restored; '--config retention.ms=-1 --config retention.bytes=-1' keeps them",
+			" records of topic %s once it is restored; "
+			"'--config retention.ms=-1 --config retention.bytes=-1' keeps them; "
+			"if the restore has finished, delete the topic and restore it again",
 			most, target->records, target->name);
 	return KB_OK;
 }

@@ -334,8 +334,9 @@ static int read_file(struct search *s, const char *path, bool own)
 		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
 	if (ret == KB_OK && !s->quiet && one.text[SECRET] &&
 	    S_ISREG(st.st_mode) && st.st_mode & 0004)
-		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'",
-			path);
+		kb_warn("every user of this machine can read the secret key in %s: "
+			"change its mode with 'chmod 600'; if you do not trust all users, "
+			"also replace the key", path);
 	merge(&s->values, &one, own);
 	if (len > 0)
 		explicit_bzero(text, (size_t)(len + len / 2));
