@@ -71,9 +71,8 @@ add_pages()
 {
 	local page section
 
-	for page in "$KB_TOP"/tools/man/*.rst; do
-		page=$(basename "$page" .rst)
-		section=${page##*.}
+	for page in "$tools"/man/*.[1-8]; do
+		section=${page##*.} page=${page##*/}
 		mkdir -p "$1/man$section"
 		sed "/^\.TH /s/$section/&${2:-}/; s/^\.ft C\$/.ft CR/" "$tools/man/$page" \
 			>"$1/man$section/$page${2:-}"

@@ -34,7 +34,7 @@ static const char *const host_commands[] = {
 };
 
 /**
- * struct parts - what was collected before the file is created
+ * struct parts - the sections that are collected before the file is created
  * @options: the launcher's options, or NULL
  * @status: the output of "status --json", or NULL
  * @inside: the output of "kbroker report", or the reason for its absence
