@@ -78,7 +78,7 @@ def interrupt(one):
 
     say(comes_true(lambda: shows(rb"moving \[.*about .* left")), "a terminal shows a bar with the time left")
     process.send_signal(signal.SIGINT)
-    say(process.wait(60) == 1 and comes_true(lambda: shows(rb"goes on.*rebalance --cancel")), "Ctrl-C says that it goes on, and how to cancel")
+    say(process.wait(60) == 1 and comes_true(lambda: shows(rb"continues to move.*rebalance --cancel")), "Ctrl-C says that it goes on, and how to cancel")
     print("".join(f"#   {line}\n" for line in re.sub(r"\x1b\[\d*.", "", screen.decode()).splitlines()), end="")
     os.close(master)
     os.close(slave)

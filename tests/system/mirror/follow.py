@@ -89,7 +89,7 @@ def settings():
     login = "security.protocol = SASL_PLAINTEXT\r\nsasl.mechanism = plain\r\nsasl.jaas.config = a.PlainLoginModule required "
     for text, status, words in (
             (login + "username='me' password = \"sesame ;\";\r\nsesame\r\ngroup.id=g", 0, "does not use line 4, group.id"),
-            (login + 'username="me" password="sesame;', 1, ":3: a quote in sasl.jaas.config does not end"),
+            (login + 'username="me" password="sesame;', 1, ":3: sasl.jaas.config has an unterminated quote"),
             ("sasl.jaas.config=b.IAMLoginModule required key=sesame;", 1, "only Java has"),
             ("ssl.truststore.location=/run/trust.jks", 1, "keytool -importkeystore -srckeystore /run/trust.jks"),
             (login + 'username=me password="sesame" tokenauth="true";', 0, "does not use tokenauth of sasl.jaas.config"),

@@ -147,9 +147,9 @@ def changed_files(gate):
         config.write_text(text("five")[:-3])
         say(comes_true(lambda: store.get() != "ok" or gate.faults > 2, PATIENCE) and
             printed[-1] == "ok", "half a token does not stop the requests", printed[-1])
-        store.warns("and gets a warning", "former key for S3 stays in use: the session_token")
+        store.warns("and gets a warning", "previous S3 key remains in use: the session_token")
         config.write_text(text("five")[:text("five").index("secret")])
-        store.warns("so does half a file", "stays in use: .* needs a secret_access_key")
+        store.warns("so does half a file", "remains in use: .* needs a secret_access_key")
         equal("which stops nothing either", store.get(), "ok")
         gate.valid = set()
         matches("without a valid key, the message has the remedy", store.get(),
@@ -157,7 +157,7 @@ def changed_files(gate):
         config.write_text(rotate("six"))
         equal("and the remedy works", store.get(), "ok")
         config.write_text(text("seven").replace("127.0.0.1", "127.0.0.2"))
-        store.warns("another server needs a restart", "another server or region; .* restart")
+        store.warns("another server needs a restart", "different server or region; .* restart")
 
     shared, other = file(rotate("one")), file(text("other"))
     with Store(None, AWS_SHARED_CREDENTIALS_FILE=shared, AWS_CONFIG_FILE=other) as store:
@@ -206,7 +206,7 @@ def web_identity(gate):
         ):
             matches(name, run("", "list", "", **variables), pattern)
         sts.failure, sts.lifetime = None, -60
-        matches("a key that has expired", run("", "list", "", **variables), "expired already")
+        matches("a key that has expired", run("", "list", "", **variables), "has already expired")
         sts.answers.clear()
         matches("a silent STS", run("stall_seconds = 1\nmax_attempts = 1", "list", "", **variables),
                 "does not answer")
@@ -256,7 +256,7 @@ def process(gate):
         file(printed_key("two", Expiration="2999-01-01 00:00:00.5+01:00"), output)
         say(comes_true(lambda: store.get() == "ok", PATIENCE), "it runs again after a refusal")
         file(config("exit 3"), path)
-        store.warns("a renewal that fails gets a warning", "stays in use: .* status 3")
+        store.warns("a renewal that fails gets a warning", "remains in use: .* status 3")
         equal("and the former key stays", store.get(), "ok")
         file(config(f"touch {top}/runs; exec sleep 1000", "stall_seconds = 1000\n"), path)
         say(comes_true((top / "runs").exists, PATIENCE) and store.get() == "ok",
@@ -269,7 +269,7 @@ def process(gate):
         ("that prints something else", f"echo '{SECRET}'", "not a JSON object"),
         ("of another version", f"echo '{printed_key('two', Version=2)}'", "Version"),
         ("with a wrong time", f"echo '{printed_key('two', Expiration=5)}'", "Expiration"),
-        ("with a line break in the key", "cat " + file(printed_key("a\nb")), "has a blank"),
+        ("with a line break in the key", "cat " + file(printed_key("a\nb")), "contains a space"),
         ("whose key the server refuses", f"echo '{printed_key('x')}'", "refuses the key from cred"),
         ("that leaves a daemon", f"while [ -d {top} ]; do sleep 1; done & cat {output}", "^o "),
     ):

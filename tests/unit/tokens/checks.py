@@ -208,7 +208,7 @@ def providers():
             (503, provider.body, "status 503"), (302, "", "redirects"), (200, "<p>", "not a key"),
             (200, '{"keys": {}}', "array"), (200, " " * (2 << 20), "larger than"),
             (200, key_set(WEAK), "has no key"),
-            (200, json.dumps({"jwks_uri": other.url}), "whose keys are at")):
+            (200, json.dumps({"jwks_uri": other.url}), "its keys are at")):
         undecided(f"a provider's answer: {words}", words, **at)
     equal("only the configured URL was fetched", set(provider.requests), {"/keys"})
 
