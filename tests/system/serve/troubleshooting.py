@@ -152,6 +152,16 @@ def report():
         ends("a read-only directory gets a hint", call("report", cwd="closed"), 1, "'-'")
     ends("a stopped broker's report has its log", call("-d", "asked", "report", "-"), 0,
          f"(?s){STARTED}.*the broker is not running")
+    Path("private").write_text("hunter3\n")
+    Path("asked/nodes").unlink(missing_ok=True)
+    Path("asked/nodes").symlink_to("../private")
+    Path("asked/\x1b[2J").touch()
+    with open("asked/kernel.log", "a", encoding="utf-8") as log:
+        log.write("two secrets: token=hunter4 password=hunter5\n")
+    text = call("-d", "asked", "report", "-")[1]
+    say("two secrets: token=***" in text, "a line is masked from its first secret on")
+    equal("no link is followed, and no name controls the terminal",
+          re.findall("hunter.|\x1b", text), [])
 
 
 def hints():

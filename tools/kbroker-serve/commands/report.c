@@ -24,13 +24,16 @@
 /* Each step inside ends after 20 seconds, and then prints something. */
 #define SILENCE_MS	60000
 
-/* These run on the host. $dir is the data directory. */
+/*
+ * These run on the host. $dir is the data directory. They read no file there, because root may be
+ * reporting on another user's directory, in which any name can be a link.
+ */
 static const char *const host_commands[] = {
 	"uname -srvm; nproc; grep -s PRETTY_NAME /etc/os-release",
 	"id; ulimit -Hn; grep -s -e MemTotal -e MemAvailable -e Swap /proc/meminfo",
 	"grep -s . /proc/pressure/* /sys/fs/cgroup/memory.max /sys/kernel/security/lsm",
 	"env | grep -E '^(KAFKA|KBROKER)_[A-Za-z0-9_]*=' | cut -d = -f 1 | sort",
-	"[ -n \"$dir\" ] && cd \"$dir\" && pwd && df -hT . && ls -las && cat nodes",
+	"[ -n \"$dir\" ] && cd \"$dir\" && pwd && df -hT . && ls -lasq",
 };
 
 /**

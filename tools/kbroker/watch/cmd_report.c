@@ -90,10 +90,10 @@ static bool needs_host(const char *command)
 /* The end of a setting's name that has a secret, as in "ssl.keystore.password" */
 static const char *const secrets[] = { "password", "passwd", "secret", "token", "jaas.config", "credentials" };
 
-/* where the value of a secret begins in a line: "password=X", "password: X", "--password X"; NULL: nowhere */
+/* Returns the first secret value of @line, as in "password=X" or "--password X", or NULL. */
 static char *secret_in(char *line)
 {
-	char *found;
+	char *found, *first = NULL;
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(secrets); i++) {
@@ -101,12 +101,12 @@ static char *secret_in(char *line)
 			found += strlen(secrets[i]);
 			if (strchr("=: \t", *found) && *found) {
 				found += strspn(found, "=: \t");
-				if (*found)
-					return found;
+				if (*found && (!first || found < first))
+					first = found;
 			}
 		}
 	}
-	return NULL;
+	return first;
 }
 
 void kb_report_add(FILE *out, char *text)
