@@ -91,4 +91,14 @@ def upgraded_tier(machine):
                  "mv new kbroker", upgrade, f"readlink /proc/{pid}/exe | grep 'kbroker$'")
 
 
-run(start_broker, worker, transform, backup, mirror, tier, upgraded_tier, web)
+def upgraded_web(machine):
+    pid = "$(systemctl show -P MainPID kbroker-web)"
+    machine.step("an upgrade restarts a kbroker-web.service whose program was replaced",
+                 f"rm {ETC}/web.conf", "systemctl restart kbroker-web",
+                 until(f"readlink /proc/{pid}/exe | grep 'kbroker$'"), f"before={pid}",
+                 "cd /usr/sbin", "cp kbroker new", "mv new kbroker",
+                 f"PATH={HOME}/bin:$PATH kbroker upgrade", f"[ $before != {pid} ]",
+                 "systemctl is-active kbroker-web")
+
+
+run(start_broker, worker, transform, backup, mirror, tier, upgraded_tier, web, upgraded_web)

@@ -307,12 +307,12 @@ static int restart_tokend(void)
 	return pid && is_outdated(pid) ? kb_tokend_restart(pid) : KB_OK;
 }
 
-/* The service executes itself again when its broker stops, but that is still the old program. */
-static int restart_tier(void)
+/* These services survive a restart of their broker, so they would keep the old program. */
+static int restart_service(const char *unit)
 {
-	int pid = kb_unit_pid(KB_TIER_UNIT);
+	int pid = kb_unit_pid(unit);
 
-	return pid && is_outdated(pid) ? kb_unit_restart(KB_TIER_UNIT) : KB_OK;
+	return pid && is_outdated(pid) ? kb_unit_restart(unit) : KB_OK;
 }
 
 /* ---- the command ---- */
@@ -431,7 +431,7 @@ static int cmd_upgrade(int argc, char **argv)
 	}
 	if (ret == KB_OK)
 		ret = restart_daemon(daemon) ?: restart_tlsd() ?: restart_tokend() ?:
-		      restart_tier();
+		      restart_service(KB_TIER_UNIT) ?: restart_service(KB_WEB_UNIT);
 	kb_restart_free(&restart);
 	free(daemon);
 	return ret;
