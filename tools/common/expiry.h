@@ -48,7 +48,7 @@ enum kt_expiry_state {
  * @until: end of its validity
  * @kind: enum kt_expiry_kind
  * @holder: its user, such as "listener 192.0.2.1:9093"
- * @name: such as "CA 'CN=Example' in /etc/ca.pem"; for a failure, the reason
+ * @name: such as "authority 'CN=Example' in /etc/ca.pem"; for a failure, the reason
  */
 struct kt_expiry {
 	int64_t from;

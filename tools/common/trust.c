@@ -84,7 +84,7 @@ static struct kt_expiry expiry_of(gnutls_x509_crt_t crt, enum kt_expiry_kind kin
 
 	snprintf(item.name, sizeof(item.name), "%s '%s'%s%.200s",
 		 kind == KT_EXPIRY_OWN ? "certificate" :
-		 kind == KT_EXPIRY_REVOCATIONS ? "revocation list of" : "CA",
+		 kind == KT_EXPIRY_REVOCATIONS ? "revocation list of" : "authority",
 		 subject_of(crt, subject), *path ? " in " : "", path);
 	return item;
 }

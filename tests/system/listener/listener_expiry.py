@@ -108,7 +108,7 @@ def intermediate(site):
     certificate("server", "server", issuer="middle", days=365)
     bundle("server", "server", "middle")
     site.has_loaded("CN=middle", 200)
-    say("(CA 'CN=middle' in " in kbroker("listener", "list"), "the list names an issuer")
+    say("(authority 'CN=middle' in " in kbroker("listener", "list"), "the list names an issuer")
     end = json.loads(kbroker("listener", "list", "--json"))[0]["valid_until_ms"]
     equal("that ends first, and has its date", round((end / 1000 - time.time()) / DAY), 200)
     with later(180):
@@ -116,7 +116,7 @@ def intermediate(site):
         bundle("server", "server", "middle")
         site.has_loaded("CN=server", 1)
         site.shows("a short-lived certificate does not hide it",
-                   "certificate_expiring: The CA 'CN=middle'")
+                   "certificate_expiring: The authority 'CN=middle'")
     certificate("server", "server", days=900)
     site.has_loaded("CN=server", 900)
 
@@ -127,13 +127,13 @@ def client_authorities(site):
         site.is_quiet("an expired authority without clients is no finding")
         say(not gets_in("alice") and logged("depends on the CA 'CN=old', which expired"),
             "the log blames it for a client's refusal")
-        site.shows("which makes it a problem", "certificate_expired: The CA 'CN=old'")
+        site.shows("which makes it a problem", "certificate_expired: The authority 'CN=old'")
     with later(90):
         for issuer in "ca", "old", "ca":
             certificate("alice", "client", issuer=issuer, days=900)
             say(gets_in("alice"), f"the client changes to the authority {issuer}")
             if issuer == "old":
-                site.shows("which is announced", "certificate_expiring: The CA 'CN=old'")
+                site.shows("which is announced", "certificate_expiring: The authority 'CN=old'")
             else:
                 site.is_quiet("the old one no longer counts")
 
