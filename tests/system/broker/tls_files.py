@@ -90,7 +90,7 @@ def formats():
     refused("a key in DER", ["DER", "openssl pkey"], key=save("a.der", content("a.der")))
     refused("a public key", ["public key"], key=save("a.pub", content("a.pub")))
     refused("a request for a certificate", ["request"], "server.csr")
-    refused("a certificate that was cut", ["damaged"], save("cut", content("server.pem")[:300]))
+    refused("a certificate that was cut", ["corrupt"], save("cut", content("server.pem")[:300]))
 
 
 def passwords():

@@ -99,7 +99,7 @@ def settings():
         ("a wrong number", f"{keys}max_attempts = 0\n", "max_attempts .* from 1 to 1000", 1),
         ("a virtual host of an address", f"{keys}endpoint = 127.0.0.1\naddressing_style = virtual\n", "needs a host name", 1),
         ("a missing CA", f"{keys}ca_bundle = {top}/none\n", "ca_bundle in .* can be read", 1),
-        ("a file that is too large", "#" * (2 << 20), "more than 1 MiB", 1),
+        ("a file that is too large", "#" * (2 << 20), "larger than 1 MiB", 1),
         ("a misspelt name gets a warning", f"{keys}endpiont = h\n", "line 3 .* resembles endpoint", 0),
         ("so does any unknown name", f"{keys}server_side_encryption = AES256\n", "line 3 .* no such setting", 0),
         ("an empty endpoint does not mean Amazon", f"{keys}endpoint_url =\n", "line 3: the endpoint is empty", 1),
@@ -297,7 +297,7 @@ def ranges(server):
                    ) as proxy:
             refused(f"a range with {name} is refused",
                     run(*config(proxy.endpoint, max_attempts=1), "s3://bucket/f", "range", "data",
-                        10, 10), "^EPROTO.* other bytes")
+                        10, 10), "^EPROTO.* different byte range")
 
 
 def deadlines(server):
