@@ -51,7 +51,7 @@ packages_for()
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
 	docs)       echo python3-sphinx python3-yaml man-db ;;	# with docutils
-	editor)     echo bear jq ;;
+	editor)     echo jq ;;
 	nats)       echo util-linux
 		    command -v go >/dev/null || echo golang-go ;;
 	bench-counts) echo redis-server redis-tools gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
