@@ -77,7 +77,8 @@ def link_man_pages(app: Any, tree: Any) -> None:
             if page == "man/kbroker-configs.7":
                 page = "reference/configuration"
             if page in app.env.found_docs:
-                name.replace_self(nodes.reference("", "", name.deepcopy(), refuri=f"../{page}.html"))
+                link = nodes.reference("", "", name.deepcopy(), refuri=f"../{page}.html")
+                name.replace_self(link)
 
 
 def setup(app: Any) -> None:
