@@ -18,6 +18,8 @@ html_theme = "alabaster"
 html_copy_source = False
 # They would turn the hyphens of an option into a dash.
 smartquotes = False
+# Literal blocks are commands, and Python's rules would show those of root as comments.
+highlight_language = "none"
 
 SECTION = re.compile(r"^(\S.*)\n=+\n\n((?:\* .*\n|  .*\n)+)", re.MULTILINE)
 MAN_HEADER = re.compile(r"^=+\n(.+)\n=+\n\n-+\n(.+)\n-+\n\n:Manual section: (\d)\n(?::.*\n)*",
