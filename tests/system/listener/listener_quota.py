@@ -97,7 +97,7 @@ def metrics():
         equal("a producer within its quota raises no metric",
               (counted("throttled_total"), counted("throttle_seconds_total")), (nothing, nothing))
         ms = client.produce_throttled(name="counted")
-        comes_true(lambda: counted("throttled_total") != nothing)
+        wait_for(lambda: counted("throttled_total") != nothing)
         equal("a throttled one counts once, for its kind of quota",
               counted("throttled_total"), nothing | {"producer_byte_rate": 1})
         seconds = counted("throttle_seconds_total")["producer_byte_rate"]
