@@ -310,6 +310,25 @@ static void catch_up(const struct kbd_ref *ref, s32 id)
 	expect_eq(ask(&buf), barred ? EHOSTUNREACH : 0);
 }
 
+/* All logs are equally long. */
+static void report_tail(const struct kbd_ref *ref, s32 id)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	if (part->leader != KBD_NO_BROKER || !kbd_set_has(&part->doubted, id))
+		return;
+	begin_as(&buf, KBD_TAILS, id);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put(&buf, KBROKER_A_REPLICA_TOPIC_ID, ref->topic->id, KBD_UUID_SIZE);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_PARTITION, ref->partition);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_LEADER_EPOCH, part->leader_epoch);
+	kbd_put_u64(&buf, KBROKER_A_REPLICA_LOG_END, 1);
+	kbd_nest_end(&buf, nest);
+	expect_eq(ask(&buf), 0);
+}
+
 static void live(s32 id)
 {
 	struct kbd_walk walk = { 0 };
@@ -327,8 +346,10 @@ static void live(s32 id)
 		w.node[id].drained = kbd_u64(&w.answer.attr[KBD_A_DRAIN_VERSION]);
 	if (w.answer.attr[KBD_A_PROGRESS].data)
 		report(id);
-	while (!w.frozen && kbd_state_walk(w.state, &walk))
+	while (!w.frozen && kbd_state_walk(w.state, &walk)) {
+		report_tail(&walk.ref, id);
 		catch_up(&walk.ref, id);
+	}
 }
 
 static void pass(unsigned int seconds)
