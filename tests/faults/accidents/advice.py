@@ -46,7 +46,7 @@ class Operator:
         self.join_again(machine)
 
     def give_up_history(self, machine):
-        """The section "Recover a node with another history" in recovery.rst"""
+        """The section "Recover a node that has diverged" in recovery.rst"""
         self.story.disown(machine)
         self.replace_disk(machine)
 
