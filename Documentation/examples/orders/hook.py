@@ -43,7 +43,7 @@ class Hook(BaseHTTPRequestHandler):
 
 
 class Server(ThreadingHTTPServer):
-    # The end of the server's block waits for the requests that are under way.
+    # Leaving the server's with block waits for the requests in progress.
     daemon_threads = False
     request_queue_size = 128
 
@@ -52,5 +52,5 @@ address = os.environ.get("ADDRESS", "127.0.0.1"), int(os.environ.get("PORT", 800
 with kbroker.Producer("orders", wait=True) as orders, Server(address, Hook) as server:
     signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     server.serve_forever()
-    # While the broker is away, the last requests get 503 instead of holding up the end.
+    # If the broker is down, the last requests get 503 instead of delaying the shutdown.
     orders.stop_waiting()

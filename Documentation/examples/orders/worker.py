@@ -27,7 +27,7 @@ with kbroker.Worker("orders", "shipping", ordered=True, wait=True) as worker:
     signal.signal(signal.SIGTERM, lambda *_: worker.stop())
     for job in worker:
         try:
-            # The end of the block accepts the job, and an exception has it retried.
+            # Leaving the block accepts the job, and an exception retries it.
             with job:
                 ship(job)
         except Exception as error:
