@@ -87,14 +87,14 @@ def tables(results: Results, name: str, added: list[str]) -> list[Table]:
     return [table for table in map(compact, (figures, ratios)) if table]
 
 
-def conditions(results: Results) -> str:
+def conditions(results: Results, names_rows: bool = True) -> str:
     counts = " or ".join(map(str, sorted({len(rounds) for rounds in results.rows.values()})))
     text = ("Measured at commit {commit}, on {host} with Linux {linux} and {file system}. Kafka is "
             "{kafka}, and confluent-kafka is {confluent}. ").format_map(results.conditions)
     if delay := results.conditions.get("delay"):
         text += f"Links are delayed by {delay}. "
-    return "\n\n".join(textwrap.fill(each, 100, break_on_hyphens=False)
-                       for each in (f"{text}Rounds per figure: {counts}.", *results.warnings()))
+    paragraphs = f"{text}Rounds per figure: {counts}.", *results.warnings(names_rows)
+    return "\n\n".join(textwrap.fill(each, 100, break_on_hyphens=False) for each in paragraphs)
 
 
 def show(results: Results) -> None:
@@ -110,7 +110,7 @@ def show(results: Results) -> None:
 def fill_in(manual: str, results: Results) -> str:
     """Replace the text between the comments "begin NAME" and "end NAME"."""
     blocks = {name: "\n\n".join(map(markup, tables(results, name, []))) for name in TABLES}
-    for name, text in (blocks | {"conditions": conditions(results)}).items():
+    for name, text in (blocks | {"conditions": conditions(results, names_rows=False)}).items():
         head, begin, rest = manual.partition(f".. begin {name}\n")
         _, end, tail = rest.partition(f".. end {name}\n")
         if not end:

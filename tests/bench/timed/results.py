@@ -82,14 +82,16 @@ class Results:
         rates = self.values(row, subject, "records_per_second")
         return bool(rates) and statistics.median(rates) * 1000 < 0.95 * rate
 
-    def warnings(self) -> Iterator[str]:
+    def warnings(self, names_rows: bool = True) -> Iterator[str]:
+        """The rows' names are those of --row, which the manual's tables do not show."""
         for figure, (limit, cause) in DISTURBANCES.items():
             rows = [row for row, rounds in self.rows.items()
                     if any(statistics.median(each[name].get(figure, 0) for each in rounds) > limit
                            for name in rounds[0])]
             if rows:
-                yield (f"{cause} took more than {limit * 100:.0f} % of a processor in these rows: "
-                       f"{', '.join(rows)}.")
+                which = (f"these rows: {', '.join(rows)}" if names_rows else
+                         f"{len(rows)} of the {len(self.rows)} measurements")
+                yield f"{cause} took more than {limit * 100:.0f} % of a processor in {which}."
 
 
 def load(paths: list[str]) -> Results:
