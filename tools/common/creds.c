@@ -153,8 +153,8 @@ static int import_key(struct pair *pair, const char *path, const gnutls_datum_t 
 		return 0;
 	if (err == GNUTLS_E_DECRYPTION_FAILED || strstr((const char *)data->data, "ENCRYPTED"))
 		return refuse(why,
-			      "the private key in %s has a password: "
-			      "remove it with 'openssl pkey'%s", path, "");
+			      "the private key in %s has a password: remove it with 'openssl pkey'%s",
+			      path, "");
 	return refuse(why, "there is no private key in PEM form in %s%s", path,
 		      kt_format_explain(data->data, data->size, true));
 }

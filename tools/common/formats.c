@@ -34,8 +34,8 @@ static const char *explain_text(const char *text, bool key)
 	if (strstr(text, "BEGIN TRUSTED CERTIFICATE"))
 		return ": it is OpenSSL's trusted form, which 'openssl x509 -in FILE' converts";
 	if (strstr(text, "CERTIFICATE REQUEST-"))
-		return ": it is a certificate signing request, "
-		       "for which a CA must first issue the certificate";
+		return
+		       ": it is a certificate signing request, for which a CA must first issue the certificate";
 	if (strstr(text, "PUBLIC KEY-"))
 		return ": it is a public key";
 	if (has_key)

@@ -85,8 +85,7 @@ char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bin
 		why = kb_asprintf("%s is this broker itself; "
 				  "give the mirror an address of the source", mirror->servers);
 	} else if (other && (!own[0] || has_topics(&nl, mirror->name))) {
-		why = kb_asprintf("%s belongs to the cluster %s, "
-				  "but the topics were copied from %s; %s",
+		why = kb_asprintf("%s belongs to the cluster %s, but the topics were copied from %s; %s",
 				  mirror->servers, id, noted[0] ? noted : "another one",
 				  "correct the address, or forget that source with 'kbroker mirror delete'");
 	} else if (bind && own[0] && strcmp(noted, id)) {
@@ -96,8 +95,8 @@ char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bin
 			unlink(ends);
 		free(ends);
 		if (!save(path, id))
-			why = kb_asprintf("the mirror copies nothing until it can save the "
-					  "source's cluster id in %s", path);
+			why = kb_asprintf("the mirror copies nothing until it can save the source's cluster id in %s",
+					  path);
 	}
 	if (connected)
 		kb_nl_close(&nl);

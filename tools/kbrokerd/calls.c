@@ -262,13 +262,11 @@ static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *cal
 	listed = kbd_members_find(daemon, kbd_raft_node(sender), &member);
 	if (listed && kbd_raft_id(member.id, member.life) != sender)
 		kbd_calls_refuse(daemon, call->id, EIDRM,
-				 "another node with different directories has joined the cluster "
-				 "under this node's id: stop this node, and empty its directories; "
+				 "another node with different directories has joined the cluster under this node's id: stop this node, and empty its directories; "
 				 "join with --id unless another machine has that id");
 	else if (!listed && call->kind == KBD_REGISTER)
 		kbd_calls_refuse(daemon, call->id, EIDRM,
-				 "this node has left the cluster: "
-				 "stop it, or join it to the cluster again");
+				 "this node has left the cluster: stop it, or join it to the cluster again");
 	else
 		return false;
 	return true;
@@ -310,8 +308,7 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 {
 	if (status == -EACCES)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and node %d refuses it, probably because "
-			 "it has another token: see OTHER TOKENS in kbroker-cluster(8)",
+			 "this node finds no controller, and node %d refuses it, probably because it has another token: see OTHER TOKENS in kbroker-cluster(8)",
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),

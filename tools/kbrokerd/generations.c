@@ -254,8 +254,7 @@ int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kerne
 	gens->behind |= kernel->outdated;
 	kernel->restored = gens->behind;
 	if (kernel->outdated && !gens->announced)
-		kbd_log("the broker's directory is an old copy, "
-			"so its replicas must catch up before they can lead");
+		kbd_log("the broker's directory is an old copy, so its replicas must catch up before they can lead");
 	gens->announced = kernel->outdated;
 	return 0;
 }
@@ -325,8 +324,8 @@ static bool broker_is_settled(struct kbd_generations *gens)
 		return false;
 	/* If it rose in another directory, the broker's own would later look like an old copy. */
 	if (kernel.moved) {
-		kbd_log_rarely("the broker does not run in %s, so an old copy will not be "
-			       "detected: correct broker.dir in daemon.conf",
+		kbd_log_rarely("the broker does not run in %s, so an old copy will not be detected; "
+			       "correct broker.dir in daemon.conf",
 			       daemon->conf.broker_dir);
 		return false;
 	}

@@ -207,8 +207,7 @@ static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const ch
 			kbd_calls_refuse(daemon, call, EBUSY, "the cluster is still being created");
 		else
 			kbd_calls_refuse(daemon, call, EINVAL,
-					 "the cluster's level is too low for host names: "
-					 "run 'kbroker cluster upgrade', or specify an IP address");
+					 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or specify an IP address");
 		return true;
 	}
 	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {

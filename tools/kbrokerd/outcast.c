@@ -50,8 +50,8 @@ static void advise(char text[256], int len, const struct kbd_set *silent)
 
 	if (silent->count)
 		snprintf(text + len, 256 - len,
-			 "; start node%s %.24s, which may have newer records, "
-			 "or abandon %s with %s",
+			 "; "
+			 "start node%s %.24s, which may have newer records, or abandon %s with %s",
 			 one ? "" : "s", kbd_set_text(silent, ids), one ? "it" : "them", RESCUE);
 	else
 		snprintf(text + len, 256 - len, "; if most nodes were restored, run %s", RESCUE);

@@ -111,8 +111,7 @@ static int get_creds(struct kbd_tls *tls, const struct kbd_conf *conf, bool save
 	kt_stamps_take(&files, tls->tried);
 	if (!tls->creds && kt_ktls_check()) {
 		snprintf(why, KT_WHY_SIZE,
-			 "this kernel cannot encrypt connections: "
-			 "it has no tls module (CONFIG_TLS)");
+			 "this kernel cannot encrypt connections: it has no tls module (CONFIG_TLS)");
 		return -1;
 	}
 	creds = own ? read_own(tls, conf, why) : issue(tls, conf, saves, why);

@@ -48,8 +48,8 @@ const char *kbroker_strerror(int error)
 	case ENOLINK:
 		return "fewer replicas are in sync than the topic requires";
 	case EAGAIN:
-		return "the partition has had no leader, too few replicas in sync, "
-		       "or no disk space for too long";
+		return
+		       "the partition has had no leader, too few replicas in sync, or no disk space for too long";
 	case EBADE:
 		return "the group does not order its jobs by key (share.order.by.key)";
 	case ENOSPC:

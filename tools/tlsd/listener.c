@@ -139,8 +139,7 @@ static void open_listener(struct kt_listener *listener)
 
 	if (err) {
 		explain(listener,
-			"this kernel cannot encrypt connections: "
-			"it has no tls module (CONFIG_TLS)");
+			"this kernel cannot encrypt connections: it has no tls module (CONFIG_TLS)");
 		return;
 	}
 	err = open_socket(listener);

@@ -154,8 +154,7 @@ bool kt_claims_name(const json_t *claims, const struct kt_settings *settings, co
 	stpcpy(stpcpy(name, settings->prefix), subject);
 	if (has_control(name) || *subject == ' ' || name[len - 1] == ' ')
 		return kt_refuse(verdict,
-				 "the token's subject has control characters, "
-				 "or leading or trailing spaces",
+				 "the token's subject has control characters, or leading or trailing spaces",
 				 "the name would be '%s'", name);
 	if (!strcmp(name, "ANONYMOUS") || !strcmp(name, "*"))
 		return kt_refuse(verdict, "the token's subject is a reserved name",

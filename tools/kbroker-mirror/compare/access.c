@@ -225,8 +225,7 @@ static int copy_acls(struct kb_access *access)
 	else
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL, "the source shows no ACLs: %s",
 			       refusal ? rd_kafka_err2str(refusal) :
-					 "the source has no ACLs or does not use them, "
-					 "or this user may not describe the cluster");
+					 "the source has no ACLs or does not use them, or this user may not describe the cluster");
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
 	rd_kafka_AclBinding_destroy(all);

@@ -306,8 +306,8 @@ static int read_file(struct quotas *quotas, const char *path)
 		if (!line[0] || parse_line(quotas, line))
 			continue;
 		kb_finding_add(quotas->access->findings, KB_FINDING_DIFFERS, NULL,
-			       "%s:%zu is not a line of kafka-configs.sh "
-			       "about quotas or credentials", path, number);
+			       "%s:%zu is not a line of kafka-configs.sh about quotas or credentials",
+			       path, number);
 		quotas->missing++;
 	}
 	free(text);

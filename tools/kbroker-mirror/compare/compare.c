@@ -282,8 +282,7 @@ static void check_size(const struct kb_nl_msg *msg, void *arg)
 
 	if (bytes - kb_configs_number(&pair->local->configs, "segment.bytes", 0) > limit)
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRIu32
-				" uses %s here, so retention.bytes of %s would remove its oldest "
-				"records after the promotion; %s",
+				" uses %s here, so retention.bytes of %s would remove its oldest records after the promotion; %s",
 				pair->source->name, kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
 				kb_human_bytes(bytes, size), kb_human_bytes(limit, allowed),
 				"raise that at the source, or copy the topic again with --compression");
@@ -319,8 +318,7 @@ static void miss_configs(struct kb_pair *pair)
 	kb_pair_finding(pair, set_here || (pair->local && !pair->followed) ? KB_FINDING_NOTE : KB_FINDING_DIFFERS,
 			"the source does not show the configs of topic %s: %s", source->name,
 			!source->configs_refused ? rd_kafka_err2str(source->configs_error) :
-			"add the DescribeConfigs ACL at the source, "
-			"or set cleanup.policy and the other configs here");
+			"add the DescribeConfigs ACL at the source, or set cleanup.policy and the other configs here");
 }
 
 static void compare_configs(struct kb_pair *pair)
@@ -351,8 +349,8 @@ static void compare_configs(struct kb_pair *pair)
 				name, changed);
 	if (left_out && !pair->promoted)
 		kb_pair_finding(pair, KB_FINDING_NOTE,
-				"topic %s: these configs apply only to the source's brokers, "
-				"and are not copied: %s", name, left_out);
+				"topic %s: these configs apply only to the source's brokers, and are not copied: %s",
+				name, left_out);
 	kb_config_list_free(&wanted);
 	free(changed);
 	free(other);

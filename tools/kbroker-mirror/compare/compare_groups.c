@@ -98,8 +98,8 @@ static void note_groups(struct kb_comparison *c, const struct kb_patterns *copie
 
 	kb_compare_note_names(c, "the mirror copies the offsets of these groups", copied);
 	kb_compare_note_names(c,
-			      "these groups are excluded, "
-			      "because they have no offsets in the mirror's topics", others);
+			      "these groups are excluded, because they have no offsets in the mirror's topics",
+			      others);
 	kb_compare_note_names(c, "these groups are excluded by --groups", &groups->left_out);
 	if (groups->error)
 		kb_finding_add(&c->findings, KB_FINDING_DIFFERS, NULL, "%s", groups->error);

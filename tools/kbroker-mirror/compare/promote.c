@@ -168,8 +168,8 @@ static void warn_unknown(struct kb_promotion *p)
 		since = kb_human_time(status->state == KB_MIRROR_DOWN ? status->since_ms :
 									status->updated_ms, when);
 	kb_warn_hint("produce the missing records again if you can; consumers may reprocess some",
-		     "cannot query the source of %s: "
-		     "records and group offsets from after %s may be missing", p->name, since);
+		     "cannot query the source of %s: records and group offsets from after %s may be missing",
+		     p->name, since);
 	kb_mirrors_free(&mirrors);
 }
 
@@ -258,8 +258,7 @@ static int promote_topic(struct kb_promotion *p, struct kb_topic *topic, const s
 	snprintf(value, sizeof(value), "%" PRId64, bytes);
 	if (bytes >= 0 && !fits_into(p->nl, topic, bytes))
 		kb_warn_hint("compare the sizes, and set a limit with 'kbroker topic alter'",
-			     "topic %s keeps retention.bytes=-1, "
-			     "because the source's %s could remove records here",
+			     "topic %s keeps retention.bytes=-1, because the source's %s could remove records here",
 			     topic->name, value);
 	else if (bytes >= 0)
 		kb_config_list_put(&change.configs, KB_CONFIG_SUSPENDED, value, false);
@@ -311,8 +310,7 @@ static int force(struct kb_promotion *p, struct kb_comparison *c, struct kb_patt
 		if (p->survey->answered && !p->survey->error)
 			kb_source_groups(p->source, &p->groups);
 		if (p->groups.error)
-			kb_warn_hint("check the offsets with 'kbroker group describe' before "
-				     "you start the consumers",
+			kb_warn_hint("check the offsets with 'kbroker group describe' before you start the consumers",
 				     "not all group offsets are copied: %s", p->groups.error);
 		c->survey = p->survey;
 	}
@@ -322,8 +320,7 @@ static int force(struct kb_promotion *p, struct kb_comparison *c, struct kb_patt
 		warn_left_out(p);
 	if (!ret && !strncmp(p->name, RESTORE_PREFIX, strlen(RESTORE_PREFIX)))
 		kb_warn_hint("check the topics' configs with 'kbroker topic describe'",
-			     "the restore was not finished, so records are missing, "
-			     "and retention and compaction are off");
+			     "the restore was not finished, so records are missing, and retention and compaction are off");
 	else if (!ret && (!p->survey || p->survey->error))
 		warn_unknown(p);
 	return ret ?: make_ordinary(p, c, done);
@@ -347,8 +344,8 @@ static int wait_and_promote(struct kb_promotion *p, struct kb_comparison *c, str
 			if (then->ranges[n].end >= 0 && now->ranges[n].end > then->ranges[n].end)
 				ret = kb_fail(EAGAIN,
 					      "stop the source's producers, and copy these records with 'kbroker produce'",
-					      "%s/%" PRId32 " is promoted, "
-					      "but the source has just received offsets %" PRId64
+					      "%s/%" PRId32
+					      " is promoted, but the source has just received offsets %" PRId64
 					      " to %" PRId64,
 					      now->name, n, then->ranges[n].end, now->ranges[n].end - 1);
 	}
@@ -366,8 +363,7 @@ static int find_source(struct kb_promotion *p)
 				kb_fail(EBUSY,
 					"repeat 'kbroker restore' to finish it; "
 					"--force keeps the records restored so far",
-					"these topics belong to a restore that was "
-					"interrupted or is still running");
+					"these topics belong to a restore that was interrupted or is still running");
 	if (kb_mirror_is_name(p->name)) {
 		p->path = kb_mirror_state_path(p->name, "conf");
 		if (access(p->path, F_OK)) {
@@ -405,8 +401,8 @@ static void tidy_up(struct kb_promotion *p)
 		if (!err)
 			kb_mirror_status_close(publisher, true);
 		if (err == -EBUSY)
-			kb_remark("the mirror %s has no topics left, "
-				  "and warns if the source receives more records", p->name);
+			kb_remark("the mirror %s has no topics left, and warns if the source receives more records",
+				  p->name);
 		if (!access(saved, F_OK) && !kb_is_served())
 			kb_remark("'systemctl disable --now kbroker-mirror@%s' stops the mirror",
 				  p->name);

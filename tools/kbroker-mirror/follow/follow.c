@@ -307,8 +307,9 @@ static void remark_compression(struct run *run)
 	run->remarked = true;
 	ratio = (double)run->follow.stored / kb_fetcher_wire_bytes(run->follow.fetcher);
 	if (ratio >= 1.3 && run->follow.mirror->codec < 0)
-		kb_remark("the source's records are compressed, "
-			  "and use %.1f times as much disk space here; see --compression", ratio);
+		kb_remark("the source's records are compressed, and use %.1f times as much disk space here; "
+			  "see --compression",
+			  ratio);
 }
 
 static void take_message(void *arg, const rd_kafka_message_t *msg, unsigned int epoch)

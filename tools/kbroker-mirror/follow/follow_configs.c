@@ -28,8 +28,8 @@ static void remark_inexact(struct kb_follow_topic *topic, const char *left_out, 
 
 	hash = kb_hash(hash, changed, changed ? strlen(changed) : 0);
 	if (left_out && hash != topic->remarked)
-		kb_remark("topic %s: these configs apply only to the source's brokers, "
-			  "and are not copied: %s", topic->name, left_out);
+		kb_remark("topic %s: these configs apply only to the source's brokers, and are not copied: %s",
+			  topic->name, left_out);
 	if (changed && hash != topic->remarked)
 		kb_remark("topic %s gets the nearest values that kbroker accepts: %s",
 			  topic->name, changed);
@@ -63,8 +63,8 @@ static void take_configs(struct kb_follow *follow, struct kb_follow_topic *topic
 static void do_without(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_source_topic *source)
 {
 	if (source->configs_refused) {
-		kb_warn("the source does not show the configs of topic %s without the "
-			"DescribeConfigs ACL, so the local configs are kept", topic->name);
+		kb_warn("the source does not show the configs of topic %s without the DescribeConfigs ACL, so the local configs are kept",
+			topic->name);
 		topic->has_configs = true;
 		topic->compacted = true;
 		topic->tombstone_ms = -1;

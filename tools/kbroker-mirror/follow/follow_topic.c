@@ -150,8 +150,9 @@ static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic,
 		topic->promoted = true;
 	} else if (at_source && owner) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "the local topic is a mirror of %s; specify that name with --name "
-			       "if it is the same source, or use --exclude", owner);
+			       "the local topic is a mirror of %s; "
+			       "specify that name with --name if it is the same source, or use --exclude",
+			       owner);
 	} else if (at_source) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
 			       "a local topic of that name exists, and is not a mirror; "

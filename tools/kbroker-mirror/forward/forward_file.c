@@ -119,8 +119,8 @@ void kb_forward_load_hints(struct kb_forward *fwd)
 		fwd->hints = S_ISREG(st.st_mode) && st.st_size <= HINTS_MAX ?
 			     read_hints(path) : NULL;
 		if (!json_is_object(fwd->hints))
-			kb_remark("%s is corrupt: the lag is measured from the log start until "
-				  "the target is reachable", path);
+			kb_remark("%s is corrupt: the lag is measured from the log start until the target is reachable",
+				  path);
 	}
 	if (!json_is_object(fwd->hints)) {
 		json_decref(fwd->hints);

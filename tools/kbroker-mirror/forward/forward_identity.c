@@ -29,8 +29,7 @@ static enum verdict judge(const rd_kafka_message_t *message, struct kb_forward_s
 	bool denied = message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
 
 	if (denied && !atomic_flag_test_and_set(&said))
-		kb_remark("without the Read ACL at the target, "
-			  "the mirror may not notice a recreated topic");
+		kb_remark("without the Read ACL at the target, the mirror may not notice a recreated topic");
 	if (message->err && !denied && message->err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET &&
 	    message->err != RD_KAFKA_RESP_ERR__PARTITION_EOF)
 		return NO_ANSWER;

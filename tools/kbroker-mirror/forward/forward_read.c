@@ -236,8 +236,7 @@ static int verify(struct kb_forward *fwd, struct kb_forward_part *part)
 	if (cut < end) {
 		if (cut <= sent->last)
 			kb_warn("the log of %s/%" PRId32 " was truncated at offset %" PRId64
-				": the target keeps the records that it received from that offset "
-				"on, and also receives the new ones",
+				": the target keeps the records that it received from that offset on, and also receives the new ones",
 				part->topic->name, part->index, cut);
 		/* After the last record there were only markers and aborted records, which are read again. */
 		sent->offset = cut;
@@ -245,8 +244,7 @@ static int verify(struct kb_forward *fwd, struct kb_forward_part *part)
 		part->reported = 0;
 	} else if (differs || sent->offset > part->end) {
 		kb_forward_stop(part, RETRY_MS,
-				"under this id the target has received %s than the "
-				"log has (up to offset %" PRId64 "); "
+				"under this id the target has received %s than the log has (up to offset %" PRId64 "); "
 				CLONE_HINT, differs ? "other records" : "more records", sent->offset - 1);
 		return -ESTALE;
 	}

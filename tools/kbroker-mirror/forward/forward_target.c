@@ -69,8 +69,9 @@ static bool create(struct kb_session *session, struct kb_forward_topic *topic, i
 	bool good = kb_session_find_topic(session, topic->handle, topic->count, &configs, found, problem);
 
 	if (good && !*problem && held)
-		kb_remark("topic %s lacks these configs at the target, because they would remove "
-			  "or refuse records, or change their timestamps: %s", topic->target, held);
+		kb_remark("topic %s lacks these configs at the target; "
+			  "they would remove or refuse records, or change their timestamps: %s",
+			  topic->target, held);
 	kb_config_list_free(&configs);
 	free(held);
 	return good;
@@ -196,7 +197,7 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 		if (topic->trusted)
 			return false;
 		if (!session->fwd->mirror->resend) {
-			*problem = kb_asprintf("the target has lost records that it received: "
+			*problem = kb_asprintf("the target has lost records that it received; "
 					       "its topic %s %s" HINT_RESEND,
 					       topic->target, !found ? "was deleted" :
 					       is_lost(part, found, ends) ? "is shorter than it was" :
@@ -338,8 +339,9 @@ bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_m
 	if (age_ms <= topic->target_retention_ms || (topic->retention_ms >= 0 && age_ms > topic->retention_ms))
 		return false;
 	kb_forward_stop(part, RETRY_MS, "the target would remove the record at offset %" PRId64
-			" immediately, because it is older than retention.ms of the target's "
-			"topic; raise that config", record->offset);
+			" immediately, because it is older than retention.ms of the target's topic; "
+			"raise that config",
+			record->offset);
 	topic->retry_ms = part->retry_ms < topic->retry_ms ? part->retry_ms : topic->retry_ms;
 	return true;
 }

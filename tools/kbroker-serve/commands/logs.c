@@ -196,7 +196,7 @@ static int print_daemons(const char *dir)
 		"for log in daemon*/log; do files+=(\"$log\".[1] \"$log\"); done\n"
 		"exec tail -v -n +1 \"$@\" \"${files[@]}\"";
 	bool follows = kb_opt_has("follow");
-	char *argv[] = { "bash", "-c", script, "logs", follows ? "-f" : NULL, NULL };
+	char **argv = (char *[]){ "bash", "-c", script, "logs", follows ? "-f" : NULL, NULL };
 	struct ks_command command = { argv, .follows_output = follows, .failed = KB_REFUSED };
 
 	if (!ks_search_is_running(dir))

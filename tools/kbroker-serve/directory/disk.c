@@ -278,8 +278,7 @@ static void open_barrier(struct ks_disk *disk)
 		disk->barrier = open(dirname(target), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	if (disk->barrier < 0 || fsync(disk->barrier) || fsync(disk->dir))
 		kb_warn_hint("correct that error in the data directory, and restart the broker",
-			     "cannot create a file beside the disk (%s), which ext4 with an "
-			     "external journal needs: a power cut can lose records",
+			     "cannot create a file beside the disk (%s), which ext4 with an external journal needs: a power cut can lose records",
 			     strerror(errno));
 }
 

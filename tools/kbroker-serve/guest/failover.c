@@ -105,7 +105,8 @@ void failover_print_status(const char *status)
 		if (json)
 			printf("%s{\"node\":%d,\"state\":\"%s\"}", comma, node, state);
 		else
-			printf("  Node %d          %s on purpose; 'node start %d' starts it again\n",
+			printf("  Node %d          %s on purpose; "
+			       "'node start %d' starts it again\n",
 			       node, strcmp(state, CUT) ? state : "cut off", node);
 		comma = ",";
 	}

@@ -21,8 +21,7 @@ static void warn_of_copy(const struct kb_archive *archive, const struct kb_losse
 		kb_manifest_free(&backup);
 	}
 	if (found)
-		kb_warn_hint("if you need the records, "
-			     "first run 'kbroker restore' with --backup and --as",
+		kb_warn_hint("if you need the records, first run 'kbroker restore' with --backup and --as",
 			     "backup %s may have the last copy of lost records; "
 			     "a prune can remove it", archive->ids[i]);
 }

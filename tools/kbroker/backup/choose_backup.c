@@ -87,8 +87,8 @@ static int check_branches(const struct kb_backups *backups, const struct kb_choi
 			continue;
 		if (kb_are_rivals(kb_lineage_of(other), kb_lineage_of(newest)))
 			return kb_fail(EINVAL, "choose one with --backup",
-				       "%s has backups of diverged copies of a broker: "
-				       "%s at %s, %s at %s", backups->archive->store->location,
+				       "%s has backups of diverged copies of a broker: %s at %s, %s at %s",
+				       backups->archive->store->location,
 				       newest->id, newest->host, other->id, other->host);
 		if (!cut && other->branch != newest->branch && kb_manifests_alike(other, newest))
 			cut = other;
@@ -120,8 +120,8 @@ int kb_choose_backup(const struct kb_backups *backups, const struct kb_choice *c
 		    (*newest->selection || strcmp(newest->origin, list[i].origin)))
 			return kb_fail(EINVAL,
 				       "choose one with --backup; 'kbroker backup list' shows them",
-				       "%s has backups of several brokers or topic selections, "
-				       "such as %s and %s", archive->store->location, newest->id,
+				       "%s has backups of several brokers or topic selections, such as %s and %s",
+				       archive->store->location, newest->id,
 				       list[i].id);
 		if (list[*index].id[0] && list[*index].started >= until &&
 		    (!list[i].id[0] || kb_is_alternative(backups, choice, newest - list, i)))

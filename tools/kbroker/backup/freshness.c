@@ -261,8 +261,8 @@ bool kb_fresh_warn_gone(const char *place)
 		kb_warn_hint("to accept the loss, run 'kbroker backup acknowledge' on this machine",
 			     "%s has lost an earlier history", place);
 	else if (gone)
-		kb_warn_hint("alternatively, restore the destination; afterwards, "
-			     "run 'kbroker backup acknowledge'",
+		kb_warn_hint("alternatively, restore the destination; "
+			     "afterwards, run 'kbroker backup acknowledge'",
 			     "%s has lost its history; to begin a new one, back up with %s", place,
 			     how);
 	free(path);

@@ -72,8 +72,8 @@ static int check(struct kb_fresh_place *note, const struct kb_archive *archive)
 	if (!is_new && has_reached(archive, note->last))
 		return KB_OK;
 	if (!is_new)
-		kb_warn_hint("find out what removed the backup; if you have replaced the disk, "
-			     "add --new-place",
+		kb_warn_hint("find out what removed the backup; "
+			     "if you have replaced the disk, add --new-place",
 			     "%s has lost backup %s, or is another disk", archive->store->location,
 			     kb_disarm(note->last));
 	note->lost_ms = is_new ? 0 : kb_now_ms();

@@ -267,8 +267,7 @@ static int check_backups(struct verifying *v, size_t first, size_t end)
 		return kb_fail(EBADMSG, v->tier_faulty ?
 			       "restore the tier's objects from a copy of the destination" :
 			       v->damaged.count && v->damaged.count < KB_DAMAGE_MAX ?
-			       "the next backup writes the records again, "
-			       "if the broker still has them" :
+			       "the next backup writes the records again, if the broker still has them" :
 			       "'kbroker backup --full' makes one that does not rely on them",
 			       "backups that failed verification: %zu of %zu", faulty, end - first);
 	return ret;

@@ -9,8 +9,8 @@
 #include "bench/rounds.h"
 
 const struct kb_opt kb_bench_disk_opts[] = {
-	{ "way", 0, "buffered|write-back|direct|sync", "use only this write method (default: "
-						       "all)" },
+	{ "way", 0, "buffered|write-back|direct|sync",
+						       "use only this write method (default: all)" },
 	{ "duration", 0, "TIME", "how long a run writes before its sync (default: 2s)" },
 	{ "max-bytes", 0, "BYTES", "maximum bytes per run (default: 256M)" },
 	{ "rounds", 0, "N", "number of times to repeat each run (default: 3)" },

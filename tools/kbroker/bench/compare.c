@@ -247,8 +247,7 @@ static int read_topic(struct kb_load *load)
 	if (!name)
 		return KB_OK;
 	if (!strcmp(kb_opt_get("flush") ?: "", "both"))
-		return kb_usage("--topic allows only one flush policy: give --flush sync or "
-				"--flush async");
+		return kb_usage("--topic allows only one flush policy: give --flush sync or --flush async");
 	load->keep = true;
 	snprintf(load->topic, sizeof(load->topic), "%s", name);
 	return kb_check_topic(name);

@@ -246,8 +246,7 @@ static void announce(const struct survey *s)
 	if (s->broker.member)
 		kb_remark("the topics also load the other nodes, whose free space is not checked");
 	if (!listener)
-		kb_remark("no listener is measured: none allows creating topics without TLS and "
-			  "SASL");
+		kb_remark("no listener is measured: none allows creating topics without TLS and SASL");
 }
 
 static void describe(struct survey *s)
@@ -389,8 +388,7 @@ static int carry_out(struct survey *s, const char *path)
 	if (s->broker.topics && !kb_opt_has("yes") &&
 	    !kb_confirm("The broker has topics. Continue?"))
 		return kb_fail(0, "--yes measures it anyway",
-			       "the broker has topics, and the benchmark would slow down their "
-			       "clients");
+			       "the broker has topics, and the benchmark would slow down their clients");
 	strftime(name, sizeof(name), "kbroker-bench-%Y%m%d-%H%M%S", localtime(&now));
 	strcat(name, kb.json ? ".json" : ".txt");
 	if (path && !stat(path, &st) && S_ISDIR(st.st_mode))

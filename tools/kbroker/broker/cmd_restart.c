@@ -89,16 +89,14 @@ static int check_broker(const struct kb_restart *broker)
 	kb_read_key(broker->dir, "meta.properties", "directory.id", id, sizeof(id));
 	if (strcmp(id, broker->dir_id))
 		return kb_fail(ENOMEDIUM, "mount its disk there, or move the directory back",
-			       "cannot restart broker %s: %s does not contain the broker's "
-			       "meta.properties",
+			       "cannot restart broker %s: %s does not contain the broker's meta.properties",
 			       broker->name, broker->dir);
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
 		has_file |= kb_config_is_file(text);
 		if (kb_config_is_file(text) && kb_server_file_has_other_dir(text, broker->dir))
 			return kb_fail(EXDEV,
 				       "to change the directory, stop the broker and start it",
-				       "cannot restart broker %s: %s names a directory other than "
-				       "%s",
+				       "cannot restart broker %s: %s names a directory other than %s",
 				       broker->name, text, broker->dir);
 	}
 	return kb_restart_check(broker, !has_file);

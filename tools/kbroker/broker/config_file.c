@@ -745,8 +745,8 @@ void kb_server_file_compare(const struct kb_server_file *file, const char *name,
 	else
 		prop = kb_properties_find(&file->props, name);
 	if (prop && (!value || strcasecmp(prop->value, kb_config_plain(name, value, number))))
-		kb_warn("%s sets %s=%s, which applies again at the next startup: change it there, "
-			"too", file->path,
+		kb_warn("%s sets %s=%s, which applies again at the next startup: change it there, too",
+			file->path,
 			prop->name, prop->value);
 	else if (!prop && value)
 		kb_remark("%s does not contain this change; the broker's directory keeps %s=%s",

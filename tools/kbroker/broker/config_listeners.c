@@ -437,8 +437,8 @@ static int take_own(struct kb_server_file *file, const struct listener *of, cons
 
 	if (has_own_settings(file, of) && shares_port(file, of)) {
 		kb_file_where(file, file->listeners_line);
-		return kb_fail(EINVAL, NULL, "listener %s has settings of its own, so each "
-					     "listener needs its own port",
+		return kb_fail(EINVAL, NULL,
+					     "listener %s has settings of its own, so each listener needs its own port",
 			       of->name);
 	}
 	if (has_sasl(as) && own(file, of, "sasl.enabled.mechanisms"))
@@ -567,8 +567,8 @@ static const char *unopened(const struct kb_server_file *file, const struct list
 		return "the node listens with TLS on its cluster address";
 	if (strcasecmp(of->name, as))
 		return NULL;
-	return "the node listens without TLS on its cluster address; an additional listener needs "
-	       "a name";
+	return
+	       "the node listens without TLS on its cluster address; an additional listener needs a name";
 }
 
 /* Make @prefix "NAME=", or "" if the listener is named after its protocol @as; false: the name is not valid. */
@@ -596,8 +596,8 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 
 	file->sasl |= has_sasl(as);
 	if (file->first_name[0]) {
-		kb_remark("listener %s is the same as %.*s: both use the cluster address; give it "
-			  "another port",
+		kb_remark("listener %s is the same as %.*s: both use the cluster address; "
+			  "give it another port",
 			  of->name, (int)strlen(file->first_name) - 1, file->first_name);
 		return;
 	}
@@ -606,8 +606,8 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 	if (file->first_name[0] && !local && !kb_node_listens_with_tls(file->daemon))
 		snprintf(file->first_public, sizeof(file->first_public), "%s", public ?: "");
 	else if (given)
-		kb_remark("advertised address %s has no effect: the cluster stores this listener's "
-			  "address", given);
+		kb_remark("advertised address %s has no effect: the cluster stores this listener's address",
+			  given);
 	free(public);
 }
 

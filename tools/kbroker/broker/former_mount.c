@@ -126,8 +126,8 @@ int kb_former_mount_check(const char *dir)
 			       "cannot start the broker: %s is an old copy, and %s is not mounted",
 			       dir, last.mount);
 	kb_warn_hint("unless you have moved the logs, stop the broker and mount the disk",
-		     "%s is no longer mounted: the broker uses the logs that %s contains without "
-		     "that disk", last.mount, dir);
+		     "%s is no longer mounted: the broker uses the logs that %s contains without that disk",
+		     last.mount, dir);
 	return KB_OK;
 }
 
@@ -170,8 +170,8 @@ static void write_note(const char *dir, const char *path, const struct note *not
 	err = kt_replace_end(file, path, true, KT_SYNC_ALL);
 	/* A container's root may be read-only, so this is no warning. */
 	if (err)
-		kb_note("cannot write %s: %s; the broker may start even if the disk of %s is "
-			"missing",
+		kb_note("cannot write %s: %s; "
+			"the broker may start even if the disk of %s is missing",
 			path, strerror(err), dir);
 }
 

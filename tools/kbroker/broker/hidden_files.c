@@ -22,8 +22,8 @@ bool kb_hidden_warn(const char *dir)
 {
 	if (lacks(dir, "%s", "__cluster_metadata-0") || !lacks(dir, ".%s", "lock") || !lacks(dir, ".%s", "reserve"))
 		return false;
-	kb_warn("%s was copied without its hidden files, which contain the users, ACLs, quotas and "
-		"mappings; stop the broker and copy all files with 'cp -a OLD/. NEW'",
+	kb_warn("%s was copied without its hidden files, which contain the users, ACLs, quotas and mappings; "
+		"stop the broker and copy all files with 'cp -a OLD/. NEW'",
 		dir);
 	return true;
 }

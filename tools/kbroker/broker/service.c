@@ -126,8 +126,7 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 		return ret;
 	send_cause();
 	if (needs_operator(&attempt))
-		kb_remark("systemd will not retry: start the broker after you have fixed its log "
-			  "directory");
+		kb_remark("systemd will not retry: start the broker after you have fixed its log directory");
 	else if (kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
 		kb_remark("a broker is running outside this unit: 'kbroker broker stop' stops it");
 	else

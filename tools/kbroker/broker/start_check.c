@@ -167,10 +167,10 @@ void kb_start_warn_of_strays(const char *path)
 		if (!fnmatch("*-[0-9]*-stray", ent->d_name, 0) &&
 		    !strstr(ent->d_name, ".deleted-") && strncmp(ent->d_name, "__cluster_", 10))
 			kb_warn_hint("on a standalone broker, 'kbroker repair' restores the topic; "
-				     "otherwise copy the records with 'kbroker topic undelete "
-				     "--partition'",
-				     "%s has records of an unknown topic; see 'kbroker topic list "
-				     "--deleted'", ent->d_name);
+				     "otherwise copy the records with 'kbroker topic undelete --partition'",
+				     "%s has records of an unknown topic; "
+				     "see 'kbroker topic list --deleted'",
+				     ent->d_name);
 	if (dir)
 		closedir(dir);
 }

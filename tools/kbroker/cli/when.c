@@ -666,8 +666,9 @@ static bool refuse_number(const char *text, int64_t n, bool seconds, struct kb_w
 			 (long long)ms);
 	else
 		snprintf(when->why, sizeof(when->why),
-			 "%.40s %s since 1970 is not a plausible time; if it is correct, write it "
-			 "as a date", text, unit);
+			 "%.40s %s since 1970 is not a plausible time; "
+			 "if it is correct, write it as a date",
+			 text, unit);
 	return false;
 }
 

@@ -58,8 +58,8 @@ static void warn_resource(uint8_t kind, uint8_t pattern, const char *name)
 	char *text;
 
 	if (prefixed && !strcmp(name, "."))
-		why = "it is not a regular expression, and matches only names that begin with a "
-		      "dot";
+		why =
+			"it is not a regular expression, and matches only names that begin with a dot";
 	if (!why || (!prefixed && !strcmp(name, "*")) || kind >= ARRAY_SIZE(kb_acl_resources))
 		return;
 	text = kb_asprintf("%s:%s%s", kb_acl_resources[kind], name, prefixed ? "*" : "");
@@ -223,8 +223,8 @@ static int check_new(const char *text, const struct resource *of)
 	const char *problem = topic_problem(of->kind, of->pattern, of->name);
 
 	if (problem)
-		return kb_usage("RESOURCE: '%s' matches no topic: %s; give each topic separately, "
-				"or a prefix and '*'",
+		return kb_usage("RESOURCE: '%s' matches no topic: %s; "
+				"give each topic separately, or a prefix and '*'",
 				text, problem);
 	warn_resource(of->kind, of->pattern, of->name);
 	return KB_OK;

@@ -121,8 +121,7 @@ static int check_broker(const struct findings *found)
 		return kb_fail(EINVAL, NULL, "the token is valid, but cannot log in: %s",
 			       offered ? health.why : "no listener has OAUTHBEARER");
 	if (health.trouble && !found->warning)
-		kb_warn_hint("if this persists, check the daemon's proxy and its permission to "
-			     "read the files",
+		kb_warn_hint("if this persists, check the daemon's proxy and its permission to read the files",
 			     "kbroker-tokend has a problem: %s", health.why);
 	return KB_OK;
 }

@@ -189,8 +189,7 @@ static int put_entity(struct nl_msg *msg)
 	}
 	if (kb_opt_has("cgroup"))
 		return put_cgroup(msg, some);
-	return some ? KB_OK : kb_usage("the quota has no subject: give --user, --client-id, --ip "
-				       "or --cgroup");
+	return some ? KB_OK : kb_usage("the quota has no subject: give --user, --client-id, --ip or --cgroup");
 }
 
 /* a number such as 50 or 12.5, in thousandths */

@@ -294,8 +294,8 @@ static int parse(const char *text, struct kb_endpoint *end, char host[KBROKER_HO
 	if (!address)
 		return KB_USAGE;
 	if (rest != text && !kb_listener_name(text, (size_t)(rest - text - 1), end->name))
-		return kb_usage("'%s': a listener's name must have 1 to %d letters, digits, '_' "
-				"and '-'", text,
+		return kb_usage("'%s': a listener's name must have 1 to %d letters, digits, '_' and '-'",
+				text,
 				KBROKER_LISTENER_NAME_MAX);
 	end->port = end->tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
 	if (!kb_listener_split(address, host, &end->port))
@@ -399,9 +399,7 @@ int kb_listeners_check_unix_users(const struct kb_listeners *listeners)
 			continue;
 		if (kb_is_launcher || !access(KB_GUEST_MARK, F_OK))
 			return kb_fail(EOPNOTSUPP, "use SASL, or the kernel module",
-				       "kbroker-serve cannot identify Unix users: its broker runs "
-				       "in a kernel of its own, which cannot see the host's "
-				       "processes");
+				       "kbroker-serve cannot identify Unix users: its broker runs in a kernel of its own, which cannot see the host's processes");
 		if (end->tls || end->sasl)
 			return kb_usage("the listener on port %u identifies Unix users, so it cannot have TLS or SASL",
 					end->port);
@@ -427,9 +425,8 @@ static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
 	    strpbrk(host, "/,; "))
 		return kb_usage("--advertised-listener: '%s' is not HOST:PORT", text);
 	if (stands_for_all(host))
-		return kb_usage("--advertised-listener: clients cannot connect to '%s'; give an "
-				"address that they can reach",
-				text);
+		return kb_usage("--advertised-listener: clients cannot connect to '%s'; "
+				"give an address that they can reach", text);
 	if (strpbrk(host, KB_NOT_IN_HOST))
 		return kb_usage("--advertised-listener: '%s' is not a host name", host);
 	return KB_OK;
@@ -534,8 +531,7 @@ int kb_listeners_check(void)
 		return KB_USAGE;
 	for (n = 0; (text = nth_own(n)); n++)
 		if (!is_own_option(text))
-			return kb_usage("--listener-option: '%s' is not PORT:OPTION=VALUE, or its "
-					"value is invalid",
+			return kb_usage("--listener-option: '%s' is not PORT:OPTION=VALUE, or its value is invalid",
 					text);
 	if (!n && !kb_opt_has("certificate") &&
 	    (kb_opt_has("key") || kb_opt_has("client-ca") || kb_opt_has("client-auth")))
@@ -712,9 +708,7 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 		if (kb_authenticates(end) || kb_is_loopback(end->address))
 			continue;
 		kb_host_port(at, sizeof(at), end->address, end->port);
-		kb_warn("the listener on %s refuses unauthenticated Kafka clients, because "
-			"listeners.require.authentication is set; 'kbroker listener add --sasl "
-			":PORT' adds one for clients with a password",
+		kb_warn("the listener on %s refuses unauthenticated Kafka clients, because listeners.require.authentication is set; 'kbroker listener add --sasl :PORT' adds one for clients with a password",
 			at);
 		count++;
 	}
@@ -768,8 +762,8 @@ static void warn_of_bare_tokens(const struct kb_listeners *listeners)
 		if (!kb_takes_tokens(end) || end->tls || kb_is_loopback(end->address))
 			continue;
 		kb_warn_hint("use --tls or SASL_SSL://, unless you trust the network",
-			     "port %u accepts tokens without TLS: anyone who intercepts a token "
-			     "can log in with it", end->port);
+			     "port %u accepts tokens without TLS: anyone who intercepts a token can log in with it",
+			     end->port);
 		return;
 	}
 }

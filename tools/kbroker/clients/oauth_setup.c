@@ -120,8 +120,8 @@ void kb_oauth_warn(struct kb_nl *nl)
 	const char *needs;
 
 	if (is_offered(nl, &needs) && needs)
-		kb_warn_hint("set that with 'kbroker broker alter --config NAME=VALUE'; no restart "
-			     "is needed",
+		kb_warn_hint("set that with 'kbroker broker alter --config NAME=VALUE'; "
+			     "no restart is needed",
 			     "clients cannot log in with tokens: OAUTHBEARER needs %s", needs);
 }
 
@@ -138,8 +138,6 @@ void kb_oauth_warn_new(struct kb_nl *nl)
 			     "clients cannot log in with tokens: %s", health.why);
 	if (health.daemon.pid && begins(of_broker(nl, AUTHORIZER), "") &&
 	    begins(of_broker(nl, "allow.everyone.if.no.acl.found"), "true"))
-		kb_warn_hint("set it to false, unless they may all use every resource that has no "
-			     "ACL",
-			     "allow.everyone.if.no.acl.found now applies to everybody with a "
-			     "token");
+		kb_warn_hint("set it to false, unless they may all use every resource that has no ACL",
+			     "allow.everyone.if.no.acl.found now applies to everybody with a token");
 }

@@ -109,12 +109,10 @@ static int warn_of_slips(const char *password)
 	size_t len = strlen(password);
 
 	if (!kb_utf8_valid(password, len))
-		kb_warn("the password is not UTF-8, which Kafka clients send: save its file as "
-			"UTF-8, and add the user again");
+		kb_warn("the password is not UTF-8, which Kafka clients send: save its file as UTF-8, and add the user again");
 	if (strchr(" \t", password[0]) || strchr(" \t", password[len - 1]))
 		kb_warn_hint("if that is a mistake, correct the password and add the user again",
-			     "the password begins or ends with a space, which clients must also "
-			     "send");
+			     "the password begins or ends with a space, which clients must also send");
 	return KB_OK;
 }
 

@@ -102,8 +102,8 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 		return;
 	kb_host_port(at, sizeof(at), kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]),
 		     kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_PORT]));
-	kb_warn("the broker does not listen on %s: %s; fix the cause, and kbroker-tlsd opens the "
-		"listener automatically",
+	kb_warn("the broker does not listen on %s: %s; "
+		"fix the cause, and kbroker-tlsd opens the listener automatically",
 		at, look->verdict.why);
 }
 

@@ -87,8 +87,9 @@ int kb_host_parse(const char *what, const char *text, char host[KB_HOST_PORT_SIZ
 		ret = kb_usage("%s: '%s' is neither an IP address nor a host name (up to %d of a-z, 0-9, '-', '.')",
 			       what, text, KBD_NAME_MAX);
 	if (ret == KB_OK && kbd_is_wildcard(host))
-		ret = kb_usage("%s: '%s' is a wildcard address; give one that other nodes can "
-			       "reach", what, text);
+		ret = kb_usage("%s: '%s' is a wildcard address; "
+			       "give one that other nodes can reach",
+			       what, text);
 	free(copy);
 	return ret;
 }
@@ -124,10 +125,9 @@ int kb_setup_take_host(struct kb_setup *setup, const char *host)
 		return KB_OK;
 	}
 	if (!kbd_is_loopback(setup->address) && kb_try_listen(setup->address, 0) == -EADDRNOTAVAIL)
-		kb_warn_hint("unless this is NAT, correct DNS or /etc/hosts, or use the right host "
-			     "name",
-			     "%s has the address %s, which this machine does not have: other nodes "
-			     "will connect to that address", host, setup->address);
+		kb_warn_hint("unless this is NAT, correct DNS or /etc/hosts, or use the right host name",
+			     "%s has the address %s, which this machine does not have: other nodes will connect to that address",
+			     host, setup->address);
 	strcpy(setup->address, strchr(setup->address, ':') ? "::" : "0.0.0.0");
 	kb_remark("a node with a host name listens on all addresses of its machine");
 	return KB_OK;

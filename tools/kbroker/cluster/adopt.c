@@ -60,8 +60,9 @@ static void take_reader(const struct kb_nl_msg *msg, void *arg)
 	readers->pids[readers->count++] = pid;
 	snprintf(comm, sizeof(comm), "%s", kb_attr_text(msg->attrs[KBROKER_A_HANDLE_COMM]));
 	kb_warn_hint("start the program again afterwards",
-		     "%s (pid %" PRIu32 ") reads topic %s, and gets an end of file when the broker "
-		     "restarts", kb_disarm(comm), pid,
+		     "%s (pid %" PRIu32
+		     ") reads topic %s, and gets an end of file when the broker restarts",
+		     kb_disarm(comm), pid,
 		     kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
 }
 
@@ -107,8 +108,7 @@ static void warn_of_clients(struct kb_nl *nl, const struct kb_setup *setup, cons
 		elsewhere = strcmp(kb_attr_text(ip), setup->address);
 	}
 	if (elsewhere)
-		kb_warn("give Kafka clients the address %s: after a restart the broker may not "
-			"listen on its other addresses, such as localhost; see kbroker-cluster(8)",
+		kb_warn("give Kafka clients the address %s: after a restart the broker may not listen on its other addresses, such as localhost; see kbroker-cluster(8)",
 			kb_host_port(at, sizeof(at), kb_setup_host(setup), setup->port));
 	if (!setup->sasl && required && !strcmp(required, "true"))
 		kb_warn("new nodes get %s=true, so they refuse unauthenticated Kafka clients; "
@@ -128,8 +128,7 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 	kb_running_get(kb_broker_name(), &running);
 	if (running.level < KBD_ADOPT_LEVEL)
 		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-			       "the loaded module is too old to move topics and users into a "
-			       "cluster");
+			       "the loaded module is too old to move topics and users into a cluster");
 	if (kb_restart_prepare(&adoption->broker) || kb_restart_check(&adoption->broker, true))
 		return KB_REFUSED;
 	kb_read_key(dir, "meta.properties", "directory.id", adoption->id, sizeof(adoption->id));

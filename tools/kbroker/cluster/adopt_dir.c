@@ -174,8 +174,7 @@ static int check_no_marker(const char *dir, const char *name)
 	while (ret == KB_OK && files && (file = readdir(files)))
 		if (kbr_journal_marker_parse(file->d_name))
 			ret = kb_fail(EUCLEAN,
-				      "run 'kbroker log check' on that directory, follow its "
-				      "advice, and try again",
+				      "run 'kbroker log check' on that directory, follow its advice, and try again",
 				      KB_ADOPT_FAILS ": the journal has not restored the newest records of %s", path);
 	if (files)
 		closedir(files);

@@ -67,8 +67,7 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	    (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
 		return kb_fail(EEXIST,
-			       "a broker's directory belongs to one cluster permanently: give an "
-			       "empty one with --dir, or see --rescue of 'kbroker cluster init'",
+			       "a broker's directory belongs to one cluster permanently: give an empty one with --dir, or see --rescue of 'kbroker cluster init'",
 			       "broker %s already belongs to cluster %s", kb_broker_name(), cluster);
 	}
 	return KB_OK;

@@ -40,8 +40,7 @@ static int confirm(const char *survivors)
 	printf("The cluster will be rebuilt from the logs of these brokers: %s\n", survivors);
 	puts("Other brokers are removed permanently; records that only they have are lost.");
 	puts("Topics, groups and transactions are kept. Users, ACLs, quotas and the configs of all brokers");
-	puts("are lost: until you set authorizer.class.name again, every client that connects has "
-	     "full access.");
+	puts("are lost: until you set authorizer.class.name again, every client that connects has full access.");
 	puts("No daemon of the old cluster may run, or two clusters will accept records from your clients.");
 	if (kb_opt_has("yes") || kb_confirm("\nRescue the cluster?"))
 		return KB_OK;

@@ -28,8 +28,7 @@ int kb_goal_opt_rate(struct kb_goal *goal)
 	if (!good)
 		return kb_usage("--rate: '%s' is not a number of bytes per second like 500k or 20M", text);
 	if (goal->rate && goal->rate < RATE_MIN)
-		return kb_usage("--rate: %d bytes per second is too low: give at least 1k, or a "
-				"unit as in %dM",
+		return kb_usage("--rate: %d bytes per second is too low: give at least 1k, or a unit as in %dM",
 				(int)goal->rate, (int)goal->rate);
 	return KB_OK;
 }

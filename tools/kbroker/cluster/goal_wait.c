@@ -154,8 +154,9 @@ static int take_answer(struct waiter *waiter, const struct kb_outlook *outlook)
 			       node[KBD_NODE_SILENT].data ? "healing was switched off" : "it is active again");
 	if (goal->kind == KBD_TO_LEAVE ? kb_outlook_node(outlook, goal->node, node) :
 					 outlook->cancelled > waiter->index)
-		return kb_fail(ECANCELED, "finished moves are kept; repeat the command to complete "
-					  "the others",
+		return kb_fail(ECANCELED,
+					  "finished moves are kept; "
+					  "repeat the command to complete the others",
 			       "cancelled by another command");
 	return KB_OK;
 }
@@ -185,8 +186,7 @@ static int take_error(struct waiter *waiter, int err)
 		return WAITING;
 	return give_up(waiter, ETIMEDOUT, err < 0 ?
 		       "this node's daemon does not answer: 'kbroker cluster start' starts it" :
-		       "there is no controller: the moves continue once most daemons are "
-		       "running; " KB_HINT_RESCUE);
+		       "there is no controller: the moves continue once most daemons are running; " KB_HINT_RESCUE);
 }
 
 int kb_goal_wait(const struct kb_goal *goal, uint64_t index)

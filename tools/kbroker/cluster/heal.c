@@ -104,8 +104,7 @@ int kb_cluster_heal(int argc, char **argv)
 	if (ret != KB_OK)
 		return ret;
 	if (kb_opt_has("now"))
-		return argc || goal.after_ms ? kb_usage("--now cannot be used with 'on', 'off' or "
-							"--after") : replace();
+		return argc || goal.after_ms ? kb_usage("--now cannot be used with 'on', 'off' or --after") : replace();
 	if (kb_opt_has("no-wait"))
 		return kb_usage("--no-wait needs --now");
 	if (!argc && !goal.after_ms)

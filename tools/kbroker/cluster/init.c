@@ -126,14 +126,12 @@ int kb_setup_wait_member(struct kb_setup *setup)
 		kb_daemon_last_message(setup->dir, message, sizeof(message));
 		if (kb_daemon_pid(setup->dir))
 			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL :
-				       "the daemon keeps trying, and 'kbroker cluster status' says "
-				       "whether the cluster is waiting for other nodes; run the "
-				       "command again to finish",
+				       "the daemon keeps trying, and 'kbroker cluster status' says whether the cluster is waiting for other nodes; run the command again to finish",
 				       "this node has not joined the cluster yet: %s", message);
 		if (setup->member[0] && kb_daemon_has(setup->dir, "joined"))
 			return kb_fail(ESRCH, "run the command again to finish",
-				       "this node's daemon has joined the cluster, but has since "
-				       "exited; its last message was: %s",
+				       "this node's daemon has joined the cluster, but has since exited; "
+				       "its last message was: %s",
 				       message);
 		if (setup->id_was_free && id_is_taken(setup))
 			return kb_fail(EEXIST, NULL, "another node has just taken the id %" PRId64,
@@ -487,8 +485,9 @@ static int go_on(struct kb_setup *setup)
 	else if (setup->user[0] && strcmp(setup->user, conf.user) && !setup->witness)
 		lacking = "this --listener-user";
 	if (ret == KB_OK && lacking)
-		return kb_fail(EEXIST, "'kbroker cluster start' completes it with its original "
-				       "options; change the node afterwards",
+		return kb_fail(EEXIST,
+				       "'kbroker cluster start' completes it with its original options; "
+				       "change the node afterwards",
 			       "this node is already a member, from an earlier command without %s",
 			       lacking);
 	return ret ?: kb_unfinished_complete(setup->dir, true);

@@ -232,8 +232,8 @@ static int check_majority(const struct kb_goal *goal, const struct member *membe
 			       "without node %u the other voters would have no majority", goal->node);
 	if (needed)
 		kb_warn_hint("start or remove the nodes that are down",
-			     "without node %u the other voters have no majority, so its daemon "
-			     "stays until they are up", goal->node);
+			     "without node %u the other voters have no majority, so its daemon stays until they are up",
+			     goal->node);
 	return KB_OK;
 }
 

@@ -237,8 +237,8 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 	}
 	if (setup->sasl && !at.sasl)
 		return kb_fail(EEXIST, "delete that listener first: 'kbroker listener delete'",
-			       "listener %" PRIu32 " of the broker on port %u serves "
-			       "unauthenticated clients",
+			       "listener %" PRIu32
+			       " of the broker on port %u serves unauthenticated clients",
 			       at.id, at.port);
 	setup->sasl = at.sasl;
 	setup->data_only = at.data_only;

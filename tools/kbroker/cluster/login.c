@@ -54,7 +54,8 @@ int kb_setup_check_login(const struct kb_setup *setup)
 {
 	if (!setup->login || setup->sasl || kb_opt_has("no-sasl"))
 		return KB_OK;
-	return kb_fail(EINVAL, "add --sasl; or --no-sasl, if this node should serve everybody who "
-			       "can reach it",
+	return kb_fail(EINVAL,
+			       "add --sasl; "
+			       "or --no-sasl, if this node should serve everybody who can reach it",
 		       "this node would serve Kafka clients without a password, and %s", setup->login);
 }

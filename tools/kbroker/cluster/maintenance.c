@@ -179,8 +179,7 @@ static void warn(const struct impact *impact)
 		kb_warn("%u partition%s will refuse writes with acks=all while node %d is down, for example %s",
 			stuck->count, KB_PLURAL(stuck->count), impact->id, stuck->first);
 	if (lost->count || stuck->count)
-		kb_remark("first let the other nodes catch up, or use 'kbroker topic alter "
-			  "--replication-factor'");
+		kb_remark("first let the other nodes catch up, or use 'kbroker topic alter --replication-factor'");
 }
 
 static void print_json(const struct impact *impact, const struct kb_health *health, bool no_majority)
@@ -228,10 +227,9 @@ static int begin(const struct kb_goal *goal)
 		printf("node %u is in maintenance and leads %u partition%s\n", goal->node, impact.leads,
 		       KB_PLURAL(impact.leads));
 	if (no_majority)
-		kb_warn_hint("before you stop the node, start the other voters or end their "
-			     "maintenance",
-			     "the cluster will have no controller while node %d is down: too few "
-			     "of the other voters are up", impact.id);
+		kb_warn_hint("before you stop the node, start the other voters or end their maintenance",
+			     "the cluster will have no controller while node %d is down: too few of the other voters are up",
+			     impact.id);
 	warn(&impact);
 	kb_health_free(&health);
 	return KB_OK;

@@ -192,8 +192,8 @@ int kb_cluster_reassign(int argc, char **argv)
 		return ret;
 	ret = kb_change_each(argc, argv, kb_opt_has("all-partitions") ? &topics : &partitions, &replicas);
 	if (ret == KB_OK)
-		kb_remark("the move has started; 'kbroker cluster status' lists the partitions "
-			  "until it has finished");
+		kb_remark("the move has started; "
+			  "'kbroker cluster status' lists the partitions until it has finished");
 	return ret;
 }
 

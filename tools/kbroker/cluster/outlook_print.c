@@ -161,8 +161,8 @@ static void print_node(const struct kbd_attr *node)
 			print_remedy(id, replicas);
 		putchar('\n');
 	} else if (flags & KBD_NODE_IS_UNREACHED) {
-		printf("node %u cannot be reached, so it gets no replicas and its partitions get "
-		       "new leaders\n", id);
+		printf("node %u cannot be reached, so it gets no replicas and its partitions get new leaders\n",
+		       id);
 	} else if (flags & KBD_NODE_IS_SICK) {
 		printf("node %u is unhealthy, so its partitions get new leaders%s\n", id,
 		       flags & KBD_NODE_IS_SLOW ? " and it leaves the ISR" : "");

@@ -164,8 +164,7 @@ static void warn_of_file(const char *broker, const char *old_host)
 		kb_read_key("", file, "listeners", listeners, sizeof(listeners));
 		kb_read_key("", file, "advertised.listeners", advertised, sizeof(advertised));
 		if (strstr(listeners, item) || strstr(advertised, item))
-			kb_warn("%s has listeners at the old address %s: change them before the "
-				"broker next starts",
+			kb_warn("%s has listeners at the old address %s: change them before the broker next starts",
 				file, old_host);
 	}
 	free(file);
@@ -215,8 +214,7 @@ static int check_host(struct kb_setup *node, const struct given *own, const char
 
 	node->daemon_port = own->port ?: kbd_port(old);
 	if (!node->witness && node->daemon_port == node->port)
-		return kb_usage("%s has the port of Kafka clients: leave it out, or give the "
-				"daemon's port",
+		return kb_usage("%s has the port of Kafka clients: leave it out, or give the daemon's port",
 				own->text);
 	if (kb_setup_take_host(node, own->host))
 		return KB_REFUSED;
@@ -343,11 +341,10 @@ static int wait_for_cluster(const struct kb_setup *node)
 	if (back)
 		return KB_OK;
 	return kb_fail(ETIMEDOUT,
-		       "most nodes must run this version and reach that address, and their "
-		       "daemons' logs say why they do not; if they have also moved, run 'kbroker "
-		       "cluster address ID=HOST ID=HOST...' on each node",
-		       "node %" PRId64 " is running at %s and keeps trying, but the cluster has "
-		       "not found it yet", node->id,
+		       "most nodes must run this version and reach that address, and their daemons' logs say why they do not; if they have also moved, run 'kbroker cluster address ID=HOST ID=HOST...' on each node",
+		       "node %" PRId64
+		       " is running at %s and keeps trying, but the cluster has not found it yet",
+		       node->id,
 		       address);
 }
 
@@ -382,8 +379,9 @@ static int change(struct kb_setup *node, const struct given *list, int count)
 	if (ret != KB_OK)
 		return ret;
 	if (!own)
-		kb_note("node %" PRId64 " keeps its address, and looks for the other nodes at the "
-			"given addresses", node->id);
+		kb_note("node %" PRId64
+			" keeps its address, and looks for the other nodes at the given addresses",
+			node->id);
 	else
 		kb_note("node %s is running at %s%s", own->key, own->text, count == 1 ? "" :
 			"; once the same command has run on each node, 'kbroker cluster status' shows them all");

@@ -68,8 +68,7 @@ int kb_cluster_rebalance(int argc, char **argv)
 	if (!file)
 		return kb_goal_run(&goal);
 	if (goal.factor)
-		return kb_usage("--file cannot be used with --replication-factor: the file lists "
-				"all replicas");
+		return kb_usage("--file cannot be used with --replication-factor: the file lists all replicas");
 	goal.kind = KBD_TO_MOVE;
 	goal.failure = "cannot apply the moves in the file";
 	ret = kb_assignment_read(file, &goal.moves) ?: kb_goal_run(&goal);

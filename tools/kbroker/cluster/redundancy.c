@@ -41,8 +41,7 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 
 	if (fewest >= REPLICAS_WANTED && found->min_isr[n] == 1) {
 		*remedy = kb_asprintf("topic alter %s --config min.insync.replicas=%zu", own[n].name, fewest / 2 + 1);
-		return kb_asprintf("Topic %s has min.insync.replicas=1: commits of %s may be on "
-				   "only one disk.",
+		return kb_asprintf("Topic %s has min.insync.replicas=1: commits of %s may be on only one disk.",
 				   own[n].name, own[n].needed_by);
 	}
 	if (!fewest || fewest >= found->brokers.count)

@@ -114,8 +114,7 @@ int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const c
 		    strcmp(from.address, old_ip))
 			ret = kb_fail(EADDRINUSE,
 				      "delete it with 'kbroker listener delete', or give the node that IP address first",
-				      "a node with a host name listens on all addresses, but "
-				      "listener %u has port %u of %s",
+				      "a node with a host name listens on all addresses, but listener %u has port %u of %s",
 				      broker.listeners[n].id, from.port, from.address);
 	}
 	for (n = 0; ret == KB_OK && old_host && n < broker.listener_count; n++) {

@@ -127,11 +127,10 @@ static void print_plan(const struct rescue *rescue, const struct kb_survey *surv
 	if (kb.json)
 		return;
 	puts("\n"
-	     "The rescue removes the lost nodes permanently; records that only they have are "
-	     "lost.");
+	     "The rescue removes the lost nodes permanently; "
+	     "records that only they have are lost.");
 	puts("If one of them is only stopped, start it first, or name it with --survivors.");
-	puts("The survivors get a new token. Their brokers restart, which disconnects programs "
-	     "that read devices.");
+	puts("The survivors get a new token. Their brokers restart, which disconnects programs that read devices.");
 	if (survey->level < KBD_LEVEL)
 		printf("The cluster's level rises from %u to %d: all nodes need this version.\n", survey->level,
 		       KBD_LEVEL);
@@ -203,8 +202,8 @@ static int check_awaited(struct rescue *rescue)
 		 kb_lines_have(lines, "broker", node->id) != !!rescue->broker[0])
 		ret = kb_fail(ESTALE,
 			      "save records that only it has with 'kbroker log dump', then empty both of its directories and run 'kbroker cluster join'",
-			      "the cluster is not waiting for node %" PRId64 ": it has continued "
-			      "without this node",
+			      "the cluster is not waiting for node %" PRId64
+			      ": it has continued without this node",
 			      node->id);
 	unlink(path);
 	free(path);
@@ -359,15 +358,13 @@ static void print_result(const struct rescue *rescue, const char *lines)
 		puts("\nIf one of them turns out to be lost, run 'kbroker cluster leave --id N'.");
 	}
 	if (awaited || (rescue->survivors && strchr(rescue->survivors, ','))) {
-		puts("A node that has lost its daemon's directory needs 'kbroker cluster join' "
-		     "with the token below.");
+		puts("A node that has lost its daemon's directory needs 'kbroker cluster join' with the token below.");
 		puts("Run this on each other survivor:");
 		kb_setup_print_rescue(&rescue->node);
 		return;
 	}
 	puts("\n"
-	     "Partitions have fewer replicas now, and accept records regardless of "
-	     "min.insync.replicas.");
+	     "Partitions have fewer replicas now, and accept records regardless of min.insync.replicas.");
 	puts("Add nodes with this command, then run 'kbroker cluster rebalance --replication-factor 3':");
 	kb_setup_print_join(&rescue->node);
 }
@@ -406,8 +403,8 @@ static int check_directory(const struct rescue *rescue)
 		return KB_OK;
 	return kb_fail(ENOENT, kb_opt_has("join") ?
 		       "run 'kbroker cluster join' with the same address and token: the broker keeps its logs" :
-		       "start on a survivor that has one; if none has, see --rescue of 'kbroker "
-		       "cluster init'",
+		       "start on a survivor that has one; "
+		       "if none has, see --rescue of 'kbroker cluster init'",
 		       "this machine is not a node of a cluster: it has no daemon directory %s",
 		       rescue->node.dir);
 }
@@ -428,8 +425,7 @@ int kb_cluster_rescue(int argc, char **argv)
 	if (ret == KB_OK && !rescue.begun)
 		ret = kb_opt_has("join") ? prepare_other(&rescue) : prepare_first(&rescue);
 	if (ret == KB_OK && rescue.begun)
-		kb_remark("the rescue of this node was started earlier, and keeps its list of "
-			  "survivors");
+		kb_remark("the rescue of this node was started earlier, and keeps its list of survivors");
 	if (ret == KB_OK && !kb_opt_has("dry-run"))
 		ret = carry_out(&rescue);
 	free(rescue.survivors);

@@ -65,9 +65,9 @@ int kb_survey_take(const char *dir, const char *survivors, struct kb_survey *sur
 		return kb_usage("--survivors: %s", strsep(&rest, "\n"));
 	if (status)
 		return kb_fail(EIO,
-			       "nothing was changed; remove the cause, or start on another "
-			       "survivor; if no daemon has a log left, see --rescue of 'kbroker "
-			       "cluster init'",
+			       "nothing was changed; "
+			       "remove the cause, or start on another survivor; "
+			       "if no daemon has a log left, see --rescue of 'kbroker cluster init'",
 			       "cannot rescue the cluster: %s", strsep(&rest, "\n"));
 	while (rest)
 		take_line(survey, strsep(&rest, "\n"));
@@ -200,8 +200,7 @@ static void print_risks(const struct kb_survey *survey)
 	printf("\n%u of %u partitions may have lost records:\n\n", count, survey->partitions);
 	kb_table_print(tab);
 	puts("\n"
-	     "A survivor may still have a replica that was moved away recently: 'kbroker topic "
-	     "list --deleted'");
+	     "A survivor may still have a replica that was moved away recently: 'kbroker topic list --deleted'");
 	puts("shows it there, and 'kbroker topic undelete --partition' copies its records into a new topic.");
 	puts("\nGroups may skip or repeat records afterwards, and transactions may stay open:");
 	puts("see 'rescue' in kbroker-cluster(8).");
@@ -241,8 +240,8 @@ void kb_survey_print(const struct kb_survey *survey)
 	else if (!outdated)
 		printf("\nEach partition (%u in all) has a replica on a survivor that was in sync.\n",
 		       survey->partitions);
-	printf("This is based on this node's metadata, up to entry %" PRIu64 " of the cluster's "
-	       "log.\n", survey->last);
+	printf("This is based on this node's metadata, up to entry %" PRIu64
+	       " of the cluster's log.\n", survey->last);
 	puts("If it was stopped or cut off before the others were lost, any partition may lack");
 	puts("later records, and later topics, configs, users, ACLs and quotas are missing.");
 	if (ahead)

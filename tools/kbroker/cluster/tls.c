@@ -238,8 +238,9 @@ static int wait_for_change(const char *dir, uint8_t mode)
 		if (kb_mono_ms() > end_ms) {
 			ret = kb_fail(ETIMEDOUT,
 				      "if it has an older version, run 'kbroker upgrade'",
-				      "the daemon of %s has not applied the change; its log may "
-				      "say why", dir);
+				      "the daemon of %s has not applied the change; "
+				      "its log may say why",
+				      dir);
 			break;
 		}
 		nanosleep(&step, NULL);

@@ -148,8 +148,8 @@ int kb_unfinished_resume(struct kb_setup *setup, bool founds, bool *member)
 	conf = kb_daemon_conf_read(setup->dir);
 	if (conf.node_id[0] && founds != conf.has_bootstrap)
 		return kb_fail(EEXIST, kb_daemon_has(setup->dir, "joined") ? "run that again" :
-			       "run that again; to abandon it, run 'kbroker cluster stop' and "
-			       "remove the daemon's directory",
+			       "run that again; "
+			       "to abandon it, run 'kbroker cluster stop' and remove the daemon's directory",
 			       "'kbroker cluster %s' has not finished on this node",
 			       conf.has_bootstrap ? "init" : "join");
 	if (!kb_daemon_has(setup->dir, "joined") && kb_daemon_pid(setup->dir) && kb_daemon_stop(setup->dir) != KB_OK)

@@ -84,8 +84,8 @@ static void tell_silent(const struct kb_group *group)
 	for (at = group->offsets; at < group->offsets + group->count; at++) {
 		if (KB_QUEUE(at->queue, LEADER_ERROR) <= 0)
 			continue;
-		kb_remark("the leader of %s/%" PRId32 " does not answer, and will apply the change "
-			  "when it reaches the controller",
+		kb_remark("the leader of %s/%" PRId32
+			  " does not answer, and will apply the change when it reaches the controller",
 			  at->topic, at->partition);
 		return;
 	}
@@ -110,8 +110,9 @@ static int await_leaders(struct control *c, bool paused)
 			return KB_OK;
 		}
 	} while (kb_mono_ms() < give_up && !kb_poll(NULL, 0, AGAIN_MS));
-	return kb_fail(ETIMEDOUT, "it applies the change when it reaches the controller; see "
-				  "'kbroker cluster status'",
+	return kb_fail(ETIMEDOUT,
+				  "it applies the change when it reaches the controller; "
+				  "see 'kbroker cluster status'",
 		       "group %s is %s, but the leader of %s/%" PRId32 " has not applied that yet",
 		       c->name,
 		       paused ? "paused" : "resumed", at->topic, at->partition);
@@ -174,8 +175,8 @@ static int check_leaders(const struct kb_group *group)
 
 	for (at = group->offsets; at < group->offsets + group->count; at++)
 		if (at->queue->chosen && (KB_QUEUE(at->queue, LEADER_ERROR) > 0 || at->lag < 0))
-			return kb_fail(EAGAIN, "run the command again when the leader answers, or "
-					       "exclude that partition with --topic",
+			return kb_fail(EAGAIN,
+					       "run the command again when the leader answers, or exclude that partition with --topic",
 				       "nothing was purged: the leader of %s/%" PRId32 " does not answer", at->topic,
 				       at->partition);
 	return KB_OK;

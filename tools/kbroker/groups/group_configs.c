@@ -405,8 +405,8 @@ static void warn_of_backoff(struct kb_nl *nl, const char *group)
 
 	if (most >= 0 && first > most)
 		kb_warn_hint("raise share.retry.backoff.max.ms, or let --retry-for set both",
-			     "share.retry.backoff.ms is %" PRId64 ", but "
-			     "share.retry.backoff.max.ms limits each backoff to %" PRId64 " ms",
+			     "share.retry.backoff.ms is %" PRId64
+			     ", but share.retry.backoff.max.ms limits each backoff to %" PRId64 " ms",
 			     first, most);
 }
 
@@ -421,8 +421,7 @@ static void warn_of_kind(const struct kb_nl_msg *msg, void *arg)
 	for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_CONFIG, i, &pair); i++) {
 		consumers = !strncmp(pair.name, "consumer.", strlen("consumer."));
 		if (strcmp(group->kind, consumers ? "consumer" : "share"))
-			kb_warn_hint("remove it with --delete-config, unless the members will "
-				     "change their protocol",
+			kb_warn_hint("remove it with --delete-config, unless the members will change their protocol",
 				     "%s has no effect on a %s group: it is for %s", pair.name,
 				     group->kind,
 				     consumers ? "group.protocol=consumer" : "share groups");

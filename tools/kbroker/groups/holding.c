@@ -151,8 +151,7 @@ static void report_group(struct kb_nl *nl, const struct kb_held_topic *topic, ch
 	if (fields)
 		kb_field("held for", "%s %s: %s", holding.kind, holding.name, holding.text);
 	if (holding.is_long || holding.is_ending)
-		kb_warn_hint("start it, remove it from retention.hold.groups, or raise "
-			     "retention.hold.max.ms",
+		kb_warn_hint("start it, remove it from retention.hold.groups, or raise retention.hold.max.ms",
 			     "%s %s holds topic %s: %s", holding.kind, holding.name, topic->name,
 			     holding.text);
 	else if (holding.absent && !fields)
@@ -171,8 +170,7 @@ void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
 	if (!hold.groups)
 		return;
 	if (hold.compacted)
-		kb_warn_hint("set cleanup.policy=delete for the topic, or delete "
-			     "retention.hold.groups",
+		kb_warn_hint("set cleanup.policy=delete for the topic, or delete retention.hold.groups",
 			     "topic %s is not compacted while it has retention.hold.groups", topic);
 	kb_retention_warn_futile(&hold, topic);
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);

@@ -415,8 +415,9 @@ static void report(struct redrive *r, const struct box *box)
 		putchar('\n');
 	}
 	if (box->gone)
-		kb_warn("topic %s no longer has the records of %" PRId64 " dead letter%s; 'kbroker "
-			"work %s --group NEW -- COMMAND' works on all dead letters there",
+		kb_warn("topic %s no longer has the records of %" PRId64
+			" dead letter%s; "
+			"'kbroker work %s --group NEW -- COMMAND' works on all dead letters there",
 			topic, box->gone, box->gone == 1 ? "" : "s", box->name);
 }
 
@@ -514,8 +515,8 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 	if (!found)
 		return kb_queue_refuse_topic(group, only);
 	if (ret == KB_OK && r->damaged)
-		return kb_fail(EBADMSG, "run the command on another node, or work on the "
-					"dead-letter topic as a queue",
+		return kb_fail(EBADMSG,
+					"run the command on another node, or work on the dead-letter topic as a queue",
 			       "left %" PRId64 " dead letter%s whose original record is corrupt",
 			       r->damaged,
 			       r->damaged == 1 ? "" : "s");

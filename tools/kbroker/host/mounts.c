@@ -87,8 +87,8 @@ static const char *mount_hint(int err, const char *target)
 	if (err == ENOTDIR && !stat(target, &st) && !S_ISREG(st.st_mode))
 		return "choose another mount point, or another name for the broker";
 	if (err == ENOTDIR)
-		return "a program may have written there while no broker was running: move the "
-		       "file away";
+		return
+		       "a program may have written there while no broker was running: move the file away";
 	return err == ENODEV ? "the loaded kbroker module has no file system: it may be old" : NULL;
 }
 
@@ -136,10 +136,7 @@ static int mount_on(const char *broker, const char *target)
 	kb_mount_guard(broker, target);
 	err = mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL) ? errno : 0;
 	if (!err && hidden)
-		kb_warn("the devices hide %s and everything else that was written below %s while "
-			"they were not mounted; that data is not in any topic. Stop the broker, "
-			"run 'chattr -R -i' on that directory, move these files away, and restart "
-			"the programs that write to them",
+		kb_warn("the devices hide %s and everything else that was written below %s while they were not mounted; that data is not in any topic. Stop the broker, run 'chattr -R -i' on that directory, move these files away, and restart the programs that write to them",
 			hidden, target);
 	free(hidden);
 	return err ? refuse_mount(err, broker, target) : KB_OK;

@@ -198,8 +198,8 @@ void kb_configs_warn_compression(void)
 
 	if (given && !strstr(given, "producer"))
 		kb_warn_hint("set compression.type in the producers instead",
-			     "%s has no effect: batches are stored as their producer compressed "
-			     "them", given);
+			     "%s has no effect: batches are stored as their producer compressed them",
+			     given);
 }
 
 /* whether @msg has the config @name among its attributes of @type */
@@ -246,18 +246,19 @@ static void warn_broker(const struct kb_nl_msg *msg, void *arg)
 	int rem;
 
 	if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID] && atoi(strchr(min, '=') + 1) == 1)
-		kb_warn_hint("remove it from the file and with 'kbroker broker alter "
-			     "--delete-config', and raise it for topics that were created with it",
-			     "min.insync.replicas=1 lets new topics acknowledge records that are "
-			     "on only one disk; %s",
+		kb_warn_hint("remove it from the file and with 'kbroker broker alter --delete-config'; "
+			     "also raise it for topics that were created with it",
+			     "min.insync.replicas=1 lets new topics acknowledge records that are on only one disk; "
+			     "%s",
 			     "without this config they need a majority of their replicas");
 	else if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID])
-		kb_remark("min.insync.replicas applies only to topics that are created from now "
-			  "on; %s",
+		kb_remark("min.insync.replicas applies only to topics that are created from now on; "
+			  "%s",
 			  "'kbroker topic alter' sets it for existing topics");
 	else if (min && atoi(strchr(min, '=') + 1) > 1)
-		kb_warn("%s is treated as 1: this broker is not in a cluster; remove the config, "
-			"or create a cluster", min);
+		kb_warn("%s is treated as 1: this broker is not in a cluster; "
+			"remove the config, or create a cluster",
+			min);
 	/* Unlike a start, "broker alter" replaces all that was kept. */
 	if (!kb_opt_known("dry-run"))
 		return;

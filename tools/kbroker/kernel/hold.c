@@ -106,8 +106,8 @@ void kb_retention_warn_futile(const struct kb_retention *retention, const char *
 {
 	if (retention->ms >= 0 && retention->held_ms == retention->ms)
 		kb_warn_hint("raise retention.hold.max.ms",
-			     "retention.hold.groups has no effect on topic %s: "
-			     "retention.hold.max.ms is not above retention.ms", topic);
+			     "retention.hold.groups has no effect on topic %s: retention.hold.max.ms is not above retention.ms",
+			     topic);
 }
 
 void kb_retention_warn_wait(struct kb_nl *nl, const char *topic, const char *group, const char *option, int64_t ms)

@@ -47,10 +47,10 @@ static void warn_topic(struct kb_nl *nl, const char *topic)
 	char *policy = kb_config_value(nl, topic, "cleanup.policy");
 
 	if (policy && strcasestr(policy, "compact") && has_keyless(topic))
-		kb_warn_hint("set cleanup.policy=delete, or give the records keys; with "
-			     "compact,delete retention removes the old ones",
-			     "topic %s has records without a key, such as lines: compaction never "
-			     "removes them, and new ones are refused", topic);
+		kb_warn_hint("set cleanup.policy=delete, or give the records keys; "
+			     "with compact,delete retention removes the old ones",
+			     "topic %s has records without a key, such as lines: compaction never removes them, and new ones are refused",
+			     topic);
 	free(policy);
 }
 

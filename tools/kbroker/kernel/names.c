@@ -13,8 +13,8 @@
 
 void kb_warn_unmatched(const char *what, const char *name, const char *why)
 {
-	kb_warn_hint("names are compared byte for byte; unless you meant exactly this one, remove "
-		     "the entry and add it again",
+	kb_warn_hint("names are compared byte for byte; "
+		     "unless you meant exactly this one, remove the entry and add it again",
 		     "%s '%s' may not match what you mean: %s", what, name, why);
 }
 

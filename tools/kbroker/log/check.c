@@ -670,8 +670,9 @@ static size_t report_flaw(struct check *c, size_t at)
 		       flaws[at + 1].first == flaws[at].end)
 			at++;
 		problem(c, true, c->dir->path, -1,
-			OFFSETS " are only in the journal, "
-			"and the broker does not restore them at startup", flaw->first,
+			OFFSETS
+			" are only in the journal, and the broker does not restore them at startup",
+			flaw->first,
 			flaws[at].end - 1);
 	} else if (flaw->kind == KB_FLAW_LOST && flaw->end > c->log_start) {
 		problem(c, !flaw->unsynced, c->dir->path, -1, OFFSETS " are %s",

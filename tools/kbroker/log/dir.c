@@ -263,7 +263,7 @@ static bool falls_short(const struct kb_logdir *dir)
 void kb_logdir_warn(const struct kb_logdir *dir)
 {
 	if (dir->markers.problem || falls_short(dir))
-		kb_warn_hint("copy journal.0 and journal.1 together with a partition's directory, "
+		kb_warn_hint("copy journal.0 and journal.1 together with a partition's directory; "
 			     "or run 'kbroker log check'",
 			     "%s may lack acknowledged records: %s", dir->path,
 			     dir->markers.problem ?: "the journal shows that it was longer");

@@ -689,8 +689,7 @@ static int dump_file(struct dump *d, const char *path)
 	    !strcmp(name, "meta.properties"))
 		return dump_text(d, path, "lines", true);
 	return kb_fail(EINVAL,
-		       "specify a partition directory, one of its files, journal.0, journal.1, "
-		       "a checkpoint file or meta.properties",
+		       "specify a partition directory, one of its files, journal.0, journal.1, a checkpoint file or meta.properties",
 		       "%s is not a file of a log", path);
 }
 
@@ -764,10 +763,10 @@ int kb_log_dump(int argc, char **argv)
 		kb_json_finish(&d.js);
 	}
 	if (d.committed.open && !kb.json)
-		kb_warn_hint("they may have been committed later, "
-			     "so use the partition's longest replica",
-			     "skipped %llu record%s of transactions that have not ended in the "
-			     "log; --uncommitted prints them", (unsigned long long)d.committed.open,
+		kb_warn_hint("they may have been committed later, so use the partition's longest replica",
+			     "skipped %llu record%s of transactions that have not ended in the log; "
+			     "--uncommitted prints them",
+			     (unsigned long long)d.committed.open,
 			     d.committed.open == 1 ? "" : "s");
 	kb_committed_release(&d.committed);
 	free(d.walk.headers);

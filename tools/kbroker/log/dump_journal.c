@@ -203,8 +203,7 @@ static void print_lap(const struct listing *l, const char *path)
 		printf("  the journal is corrupt: no valid round is at position %" PRIu32 "\n",
 		       hole);
 	} else if (reader->damaged && reader->header[l->file].id) {
-		printf("  the journal is corrupt: its other file is missing, "
-		       "corrupt or from a different time\n");
+		printf("  the journal is corrupt: its other file is missing, corrupt or from a different time\n");
 	}
 }
 

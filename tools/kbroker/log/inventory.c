@@ -65,8 +65,8 @@ static void read_files(struct kb_brokerdir *inv)
 		kb_offset_table_read(inv->path, i, &inv->tables[i]);
 		if (kb_brokerdir_distrusts(inv, i))
 			problem(inv, false, kb_checkpoint_files[i],
-				"the file %s; at startup, "
-				"the broker takes its offsets from the logs",
+				"the file %s; "
+				"at startup, the broker takes its offsets from the logs",
 				state_of(inv->tables[i].error));
 		else if (inv->tables[i].replaces)
 			problem(inv, false, kb_checkpoint_files[i],

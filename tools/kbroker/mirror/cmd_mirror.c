@@ -75,8 +75,8 @@ static int load_named(struct kb_mirror *mirror, const char *name, int argc)
 	int ret = kb_mirror_check_name(name);
 
 	if (!ret && (argc || kb_mirror_has_options()))
-		ret = kb_usage("without --from, --name uses that mirror's definition, "
-			       "which other options cannot change");
+		ret = kb_usage("without --from, --name uses that mirror's definition; "
+			       "other options cannot change it");
 	if (!ret && access(path, F_OK)) {
 		free(path);
 		path = kb_mirror_state_path(name, "conf");
@@ -229,8 +229,7 @@ static int cmd_delete(int argc, char **argv)
 	err = kb_mirror_status_open(&publisher, kb_broker_name(), argv[0]);
 	if (err == -EBUSY)
 		return kb_fail(err, kb_is_served() ? "stop its process first" :
-			       "stop it first, "
-			       "for example with 'systemctl disable --now kbroker-mirror@NAME'",
+			       "stop it first, for example with 'systemctl disable --now kbroker-mirror@NAME'",
 			       "the mirror %s is running", argv[0]);
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s",

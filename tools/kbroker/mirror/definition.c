@@ -100,8 +100,8 @@ static int add_server(struct kb_mirror *mirror, const char *key, const char *ser
 	long number;
 
 	if (strchr(server, '@'))
-		return kb_usage("--%s does not accept a user or password: "
-				"put them in the --client-config file", key);
+		return kb_usage("--%s does not accept a user or password: put them in the --client-config file",
+				key);
 	if (strstr(server, "://"))
 		return kb_usage("--%s: write '%s' as HOST:PORT; set security.protocol with --client-config",
 				key, server);
@@ -120,8 +120,7 @@ static int set_servers(struct kb_mirror *mirror, const char *key, const char *va
 	int ret = KB_OK;
 
 	if (mirror->servers && mirror->forwards != forwards)
-		return kb_usage("--from and --to cannot be used together: "
-				"a mirror has one direction");
+		return kb_usage("--from and --to cannot be used together: a mirror has one direction");
 	mirror->forwards = forwards;
 	copy = kb_strdup(value);
 	for (server = strtok_r(copy, ", \t", &rest); server && !ret; server = strtok_r(NULL, ", \t", &rest))
@@ -179,8 +178,8 @@ static int set_rate(struct kb_mirror *mirror, const char *value)
 		size[len - 2] = '\0';
 	good = kb_read_size(size, &mirror->rate);
 	free(size);
-	return good ? KB_OK : kb_usage("--rate: '%s' is not a number of bytes per second, "
-				       "such as 500K or 20M", value);
+	return good ? KB_OK : kb_usage("--rate: '%s' is not a number of bytes per second, such as 500K or 20M",
+				       value);
 }
 
 static int set(struct kb_mirror *mirror, const char *key, const char *value)

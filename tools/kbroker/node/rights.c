@@ -87,8 +87,7 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 
 static void warn_of_doubt(const char *cause)
 {
-	kb_warn_hint("check with 'kbroker cluster status' that there is a controller, and no "
-		     "fenced broker",
+	kb_warn_hint("check with 'kbroker cluster status' that there is a controller, and no fenced broker",
 		     "cannot tell whether the active brokers have the change: %s", cause);
 }
 

@@ -360,9 +360,9 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 	c->lost++;
 	if (reached >= src->next) {
 		kb_warn_hint("increase retention.ms or retention.bytes, or read faster",
-			     "partition %" PRId32 ": retention removed records from "
-			     "offset %" PRId64 " on before they were read", src->partition,
-			     src->next);
+			     "partition %" PRId32
+			     ": retention removed records from offset %" PRId64
+			     " on before they were read", src->partition, src->next);
 	} else {
 		kb_warn("partition %" PRId32 " was truncated, replaced or compacted; "
 			"reading again from offset %" PRId64, src->partition, reached);
@@ -861,12 +861,12 @@ static int print_latest(struct consume *c)
 {
 	if (c->lost)
 		return kb_fail(ENODATA, "run the command again",
-			       "cannot determine the latest values of topic %s: "
-			       "retention removed unread records", c->dev.topic);
+			       "cannot determine the latest values of topic %s: retention removed unread records",
+			       c->dev.topic);
 	if (c->open && c->printer.left > 0)
 		return kb_fail(kb_interrupted() ? EINTR : ETIMEDOUT, NULL,
-			       "cannot determine the latest values of topic %s: "
-			       "stopped before its end", c->dev.topic);
+			       "cannot determine the latest values of topic %s: stopped before its end",
+			       c->dev.topic);
 	kb_latest_print(&c->latest, c->dev.topic, &c->printer);
 	return KB_OK;
 }

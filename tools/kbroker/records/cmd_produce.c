@@ -249,8 +249,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 			return "a signal interrupted the wait for the broker";
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
-		return "the transaction was open for too long (see --timeout), "
-		       "or an administrator or a broker shutdown ended it";
+		return "the transaction has timed out (see --timeout), or an operator or a shutdown ended it";
 	case ENOLINK:
 		*config = "min.insync.replicas";
 		return "fewer replicas are in sync than the topic requires";
@@ -333,8 +332,8 @@ static int report_failed(const struct produce *p, const char *done)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
 		ret = kb_fail(p->error, hint,
-			      "%s in topic %s, from record %" PRIu64 " on, the first in partition "
-			      "%d%s: %s%s; %" PRIu64 " earlier records%s were %s; "
+			      "%s in topic %s, from record %" PRIu64
+			      " on, the first in partition %d%s: %s%s; %" PRIu64 " earlier records%s were %s; "
 			      "any input after record %" PRIu64 " was skipped", fate, p->dev.topic,
 			      earlier + 1, p->error_partition, line, why, limit, earlier, later,
 			      done, p->accepted);

@@ -199,8 +199,7 @@ static bool take_header_array(struct object *o, const json_t *array, const json_
 		next += base64;
 		if (!(i % 2) && (!json_is_string(value) || i + 1 == json_array_size(array)))
 			return wrong(o->reader,
-				     "headers must have alternating names and values, "
-				     "like [\"a\", \"1\", \"b\", null]");
+				     "headers must have alternating names and values, like [\"a\", \"1\", \"b\", null]");
 		if (!take_bytes(o, "a header", value, base64, &parts[i]))
 			return false;
 	}
@@ -242,8 +241,7 @@ static bool check_members(struct object *o)
 			;
 		if (i == ARRAY_SIZE(members))
 			return wrong(o->reader,
-				     "a record cannot have \"%.60s\", only members such as "
-				     "payload, key, headers, ts and partition; "
+				     "a record cannot have \"%.60s\", only members such as payload, key, headers, ts and partition; "
 				     "without --input json each line becomes a value", name);
 	}
 	/* Only kcat names the broker. Other such text was saved in a code page. */

@@ -88,8 +88,7 @@ static void between_objects(struct kb_split *s, char c)
 		wrong(s, "the input has a zero byte; save it as UTF-8");
 	else
 		wrong(s,
-		      "a record is a JSON object like {\"key\": \"a\", \"payload\": \"b\"}, "
-		      "but this is not an object");
+		      "a record is a JSON object like {\"key\": \"a\", \"payload\": \"b\"}, but this is not an object");
 }
 
 static bool names_container(const struct kb_split *s)

@@ -184,8 +184,8 @@ void kb_latest_print(const struct kb_latest *latest, const char *topic, struct k
 	if (walk.shared_keys)
 		kb_warn_hint("the order may be wrong; "
 			     "'--exit --key KEY --json' prints all records of a key",
-			     "topic %s: the latest value was chosen by timestamp for keys that are "
-			     "in several partitions (%" PRIu64 ")", topic, walk.shared_keys);
+			     "topic %s: the latest value was chosen by timestamp for keys that are in several partitions (%"
+			     PRIu64 ")", topic, walk.shared_keys);
 }
 
 /* Whether a ".now" node has more records than this broker can give it yet */

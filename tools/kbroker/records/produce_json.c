@@ -51,8 +51,9 @@ static int32_t fit_partition(struct produce *p, int32_t partition)
 {
 	if ((uint32_t)partition >= p->info.partitions && !p->wrapped) {
 		p->wrapped = true;
-		kb_warn("topic %s has no partition %" PRId32 ": its records go to partition "
-			"%" PRIu32 ", and so on; --partitioner murmur2 chooses partitions by key",
+		kb_warn("topic %s has no partition %" PRId32
+			": its records go to partition %" PRIu32 ", and so on; "
+			"--partitioner murmur2 chooses partitions by key",
 			p->dev.topic, partition, (uint32_t)partition % p->info.partitions);
 	}
 	return (int32_t)((uint32_t)partition % p->info.partitions);

@@ -203,10 +203,9 @@ int kb_schedule_check(struct produce *p)
 	}
 	if (level < LEVEL)
 		return kb_fail(EOPNOTSUPP,
-			       "run 'kbroker upgrade' on each node, "
-			       "and then 'kbroker cluster upgrade'",
-			       "queues would deliver the records immediately: "
-			       "delayed jobs need cluster level %d, not %u", LEVEL, level);
+			       "run 'kbroker upgrade' on each node, and then 'kbroker cluster upgrade'",
+			       "queues would deliver the records immediately: delayed jobs need cluster level %d, not %u",
+			       LEVEL, level);
 	ret = kb_schedule_record(p, p->message.timestamp);
 	if (ret == KB_OK && s->due - kb_now_ms() > GROUP_DELAY_MS)
 		kb_remark("a group delivers these jobs early unless its share.delay.max.ms is raised from 7 days");

@@ -65,8 +65,7 @@ static void split_key(struct produce *p, struct kbroker_message *m)
 	m->value = sep + p->key_sep_len;
 	m->value_len -= m->key_len + p->key_sep_len;
 	if (begins(text, m->key_len, UTF8_MARK) && is_news(p, TOLD_MARK))
-		kb_warn_hint("save the input without the mark, "
-			     "or let the command split it into lines",
+		kb_warn_hint("save the input without the mark, or let the command split it into lines",
 			     "a key begins with a byte order mark, which makes it a different key");
 }
 

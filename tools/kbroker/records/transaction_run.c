@@ -41,10 +41,9 @@ int kb_transaction_refused(int err, uint32_t timeout_ms)
 	switch (err) {
 	case EINVAL:
 		return kb_fail(err,
-			       "'kbroker broker describe' shows the limit: "
-			       "transaction.max.timeout.ms",
-			       "cannot begin a transaction with a timeout of %s: "
-			       "that exceeds the broker's limit", kb_human_span(timeout_ms, span));
+			       "'kbroker broker describe' shows the limit: transaction.max.timeout.ms",
+			       "cannot begin a transaction with a timeout of %s: that exceeds the broker's limit",
+			       kb_human_span(timeout_ms, span));
 	case EOPNOTSUPP:
 		return kb_fail(err, "'kbroker cluster upgrade' enables them once all brokers support them",
 			       "cannot begin a transaction: this cluster does not support them yet");

@@ -29,8 +29,8 @@ static int plan_meta(struct kb_repair *r)
 	if (r->inv.member && (meta->node < 0 || kbr_uuid_parse(meta->cluster, id)))
 		return kb_fail(ENOENT,
 			       "specify the directory of the node's daemon with --daemon-dir",
-			       "%s belongs to a cluster, "
-			       "but its %s no longer identifies the cluster", r->inv.path,
+			       "%s belongs to a cluster, but its %s no longer identifies the cluster",
+			       r->inv.path,
 			       KB_META_FILE);
 	kb_repair_will(r, KB_META_FILE, "write it again, for %s%s%s",
 		       meta->cluster[0] ? "cluster " : "a standalone broker", meta->cluster,

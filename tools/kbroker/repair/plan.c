@@ -109,13 +109,11 @@ static bool may_edit(struct kb_repair *r, const struct kb_scan *scan)
 			       "after 'kbroker topic undelete' it is a log like any other");
 	else if (shared && !kb_accepts_log(log))
 		kb_repair_wont(r, name, "%s; if none has, see %s for --accept-loss %s/%d",
-			       "at startup, "
-			       "the broker copies it from a replica that has the records",
+			       "at startup, the broker copies it from a replica that has the records",
 			       "LOST LOGS in kbroker-cluster(8)", log->topic, log->partition);
 	else if (shared && log->kind == KB_LOG_LIVE && has_leader(r, log))
 		kb_repair_wont(r, name,
-			       "the partition has a leader, "
-			       "from which the broker copies it at startup");
+			       "the partition has a leader, from which the broker copies it at startup");
 	else
 		return true;
 	return false;

@@ -87,8 +87,7 @@ static void make_private(struct change *c)
 			       entry->mode, "its last change may be lost");
 	else
 		kb_repair_will(c->r, c->subject,
-			       "set the owner to root and the mode to 0600, "
-			       "since its settings are lost");
+			       "set the owner to root and the mode to 0600, since its settings are lost");
 	entry->uid = 0;
 	entry->gid = 0;
 	entry->mode = PRIVATE_MODE;

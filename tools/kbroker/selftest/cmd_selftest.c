@@ -198,20 +198,17 @@ static int conclude(const struct kb_test *test)
 		return kb_fail(EINTR, NULL, "interrupted in step %s", failed->step);
 	if (failed)
 		return kb_fail(0,
-			       "if the cause is not obvious, run 'kbroker report' now, and send "
-			       "its file and this output to the maintainers",
+			       "if the cause is not obvious, run 'kbroker report' now, and send its file and this output to the maintainers",
 			       "step %s failed: %s", failed->step, failed->message);
 	if (test->fs->fit == KB_UNFIT)
 		return kb_fail(0, test->fs->remedy,
-			       "the kernel has passed, but %s (%s) is not suitable for a broker's "
-			       "logs: it %s",
+			       "the kernel has passed, but %s (%s) is not suitable for a broker's logs: it %s",
 			       test->parent, test->fs->type, test->fs->remark);
 	if (!kb.json)
 		printf("%s%s.\nThe test cannot show that the disk keeps what it has flushed when the power fails.\n",
 		       test->fs->fit == KB_FIT ?
 		       "This kernel and this file system are suitable for kbroker" :
-		       "This kernel is suitable for kbroker, and this file system works but may "
-		       "not be durable",
+		       "This kernel is suitable for kbroker, and this file system works but may not be durable",
 		       skipped ? ", based on the steps that ran" : "");
 	return kb_out_check();
 }

@@ -77,8 +77,7 @@ static int measure(struct kb_fitness *fs, struct kb_nl *nl, const int *fds, int 
 	}
 	if (rounds < ROUNDS)
 		kb_fit_lower(fs, KB_FIT_UNKNOWN,
-			     "could not be measured, because the broker's syncs could not be "
-			     "distinguished");
+			     "could not be measured, because the broker's syncs could not be distinguished");
 	return KB_OK;
 }
 

@@ -373,8 +373,7 @@ int kb_tier_attach(int argc, char **argv)
 		ret = kb.json ? print_json(&r) : print_table(&r);
 	if (ret == KB_OK && r.partial)
 		ret = kb_fail(ENODATA, "restore the missing objects from a copy of the store",
-			      "the tier is incomplete: "
-			      "the topics have everything except the offsets listed above");
+			      "the tier is incomplete: the topics have everything except the offsets listed above");
 	if (r.archive.store)
 		kb_archive_close(&r.archive);
 	kb_restore_release(&r);

@@ -139,10 +139,10 @@ static void warn_of_hole(const struct comparing *c)
 
 	if (c->replica.start >= 0 &&
 	    kb_tier_index_hole(&c->index, c->replica.start, c->replica.local_start, &hole))
-		kb_warn_hint("check that the store is mounted; if the objects return, "
-			     "run 'kbroker tier own' again",
-			     "the store lacks offsets %" PRId64 " to %" PRId64 " of %s "
-			     "partition %" PRId32, hole.first, hole.end - 1, c->topic->name,
+		kb_warn_hint("check that the store is mounted; "
+			     "if the objects return, run 'kbroker tier own' again",
+			     "the store lacks offsets %" PRId64 " to %" PRId64
+			     " of %s partition %" PRId32, hole.first, hole.end - 1, c->topic->name,
 			     c->folder.partition);
 }
 
@@ -166,8 +166,7 @@ static void compare(struct comparing *c, struct kb_tier_foreign *result, struct 
 	if (!end)
 		return;
 	if (err)
-		kb_warn_hint("start any missing nodes and their kbroker-tier.service, "
-			     "and try again",
+		kb_warn_hint("start any missing nodes and their kbroker-tier.service, and try again",
 			     "cannot compare %s partition %" PRId32 " with the store: %s",
 			     c->topic->name, c->folder.partition, kb_store_error());
 	else if (first < end)
@@ -217,8 +216,8 @@ static int check_topic(struct kb_tiers *tiers, struct kb_topic *topic,
 		ret = check_partition(tiers, topic, p, result, &own[p]);
 	for (p = 0; p < topic->partitions && result->found > before && !kb_opt_has("discard"); p++)
 		if (own[p].first < own[p].end)
-			kb_warn("only the log has offsets %" PRId64 " to %" PRId64 " of %s "
-				"partition %" PRId32, own[p].first, own[p].end - 1, topic->name, p);
+			kb_warn("only the log has offsets %" PRId64 " to %" PRId64
+				" of %s partition %" PRId32, own[p].first, own[p].end - 1, topic->name, p);
 	free(own);
 	return ret;
 }

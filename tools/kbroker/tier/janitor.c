@@ -262,9 +262,9 @@ static int place_tombstone(struct kb_janitor *janitor, const struct ward *ward,
 	*stone = (struct kb_tombstone) { .until_ms = until_ms };
 	err = may_write(janitor) ?: kb_tombstone_write(janitor->store, ward->id, stone);
 	if (!err && !ward->witnessed)
-		kb_warn("no topic uses the tier %s, so it is freed after "
-			"deleted.topic.retention.ms; 'kbroker tier attach' keeps its records, "
-			"and 'kbroker tier delete' frees it now", ward->id);
+		kb_warn("no topic uses the tier %s, so it is freed after deleted.topic.retention.ms; "
+			"'kbroker tier attach' keeps its records, and 'kbroker tier delete' frees it now",
+			ward->id);
 	return err;
 }
 
@@ -372,8 +372,8 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 		return note_trash(janitor, ward, true);
 	if (ward->use == KB_TIER_LAPSED) {
 		kb_warn("the tier %s is kept although its topic is not tiered; "
-			"set remote.log.delete.on.disable=true to free it, "
-			"or remote.storage.enable=true to use it", ward->id);
+			"set remote.log.delete.on.disable=true to free it, or remote.storage.enable=true to use it",
+			ward->id);
 		return 0;
 	}
 	err = tend_unused(janitor, ward);

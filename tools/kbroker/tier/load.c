@@ -123,8 +123,8 @@ static void warn_of_foreign(const struct comparison *c, int64_t end)
 	if (s->told_foreign || stored_end <= end || (!c->foreign && stored_end <= c->turn->log.end))
 		return;
 	s->told_foreign = true;
-	kb_warn("the remote storage has records of %s partition %" PRId32 " between "
-		"offsets %" PRId64 " and %" PRId64 " that the log lacks; "
+	kb_warn("the remote storage has records of %s partition %" PRId32
+		" between offsets %" PRId64 " and %" PRId64 " that the log lacks; "
 		"the log's own records replace them, so produce them again if you need them",
 		s->topic.name, s->folder.partition, end, stored_end - 1);
 }
@@ -169,8 +169,7 @@ static int compare(struct kb_turn *turn, int term)
 		highest = s->index.generation;
 	if (highest == UINT32_MAX)
 		return kb_store_fail(-EOVERFLOW,
-				     "its folder has an object with the highest "
-				     "possible generation");
+				     "its folder has an object with the highest possible generation");
 	pthread_mutex_lock(&s->lock);
 	if (s->doubts == turn->doubts) {
 		s->writer = (struct kb_tier_writer) { highest + 1, s->epoch };

@@ -248,8 +248,8 @@ int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 		    kbr_batch_last_offset(&batch) >= object->end ||
 		    kbr_batch_check_crc(data + at, batch.size))
 			return kb_store_fail(-EBADMSG,
-					     "the log is corrupt at offset %" PRId64 "; see "
-					     "'kbroker log check'", next);
+					     "the log is corrupt at offset %" PRId64
+					     "; see 'kbroker log check'", next);
 		if (batch.max_timestamp > object->newest_ms)
 			object->newest_ms = batch.max_timestamp;
 		object->last_batch = batch.base_offset;

@@ -88,8 +88,7 @@ static int ask(struct kb_tiers *tiers)
 		return kb_tiers_refuse(err);
 	if (tiers->owner_error || kb_opt_has("yes") || kb.json || !isatty(STDIN_FILENO) ||
 	    kb_confirm(strcmp(tiers->owner.origin, broker.origin) ?
-		       "Another broker or cluster owns the store, "
-		       "and will stop using it. Continue?" :
+		       "Another broker or cluster owns the store, and will stop using it. Continue?" :
 		       "Any other copy of this broker will stop using the store. Continue?"))
 		return KB_OK;
 	return kb_fail(ECANCELED, NULL, "the owner of %s was not changed", tiers->store->location);

@@ -251,8 +251,8 @@ static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int6
 	if (owner->has_watched)
 		return 1;
 	return kb_store_fail(KB_TIER_WATCHING,
-			     "waiting %d seconds to verify that no other copy of this "
-			     "broker uses %s", WATCH_MS / 1000, owner->store->location);
+			     "waiting %d seconds to verify that no other copy of this broker uses %s",
+			     WATCH_MS / 1000, owner->store->location);
 }
 
 static int renew_marks(struct kb_tier_owner *owner, const struct kb_marks *marks)

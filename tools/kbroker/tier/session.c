@@ -121,8 +121,8 @@ void kb_session_report(struct kb_session *s)
 	if (s->reported_ns && !memcmp(&report, &s->report, sizeof(report)))
 		return;
 	if (report.lost_end && report.lost_end != s->told_lost)
-		kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32 " are "
-			"missing or corrupt in the remote storage; see 'kbroker tier verify'",
+		kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
+			" are missing or corrupt in the remote storage; see 'kbroker tier verify'",
 			(int64_t)report.lost_start, (int64_t)report.lost_end - 1, s->topic.name,
 			s->folder.partition);
 	s->told_lost = report.lost_end;

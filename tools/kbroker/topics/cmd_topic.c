@@ -157,10 +157,9 @@ static void check_min_insync(struct kb_nl *nl, const char *topic)
 	if (wanted > 1 && !replicas)
 		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_replicas, &replicas);
 	if (replicas && replicas < wanted)
-		kb_warn_hint("in a cluster, 'kbroker topic alter --replication-factor' adds "
-			     "replicas",
-			     "min.insync.replicas=%ld is treated as %ld: topic %s has only %ld "
-			     "replica%s", wanted, replicas, topic, replicas,
+		kb_warn_hint("in a cluster, 'kbroker topic alter --replication-factor' adds replicas",
+			     "min.insync.replicas=%ld is treated as %ld: topic %s has only %ld replica%s",
+			     wanted, replicas, topic, replicas,
 			     replicas == 1 ? "" : "s");
 	free(isr);
 }
@@ -394,8 +393,8 @@ static const char *undelete_hint(int err)
 {
 	switch (-err) {
 	case ENOENT:
-		return "'kbroker topic list --deleted' lists what can be restored; a replica needs "
-		       "--partition";
+		return
+		       "'kbroker topic list --deleted' lists what can be restored; a replica needs --partition";
 	case EEXIST:
 		return "--as gives the topic another name";
 	default:
@@ -617,8 +616,8 @@ static int read_factor(struct kb_goal *goal)
 	kb_running_get(kb_broker_name(), &running);
 	if (running.found && !running.member)
 		return kb_fail(EOPNOTSUPP,
-			       "'kbroker cluster init' turns this broker into a cluster and keeps "
-			       "its topics; then let more nodes join",
+			       "'kbroker cluster init' turns this broker into a cluster and keeps its topics; "
+			       "then let more nodes join",
 			       "%s: this broker is not in a cluster, so each topic has one replica", goal->failure);
 	return KB_OK;
 }

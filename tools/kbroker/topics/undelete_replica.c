@@ -297,8 +297,8 @@ static int report(const struct rescue *r, int ret)
 	}
 	if (r->damage)
 		return kb_fail(EBADMSG, "'kbroker log dump' prints what follows the corruption",
-			       "%s is corrupt at offset %" PRId64 " (%s); topic %s has the "
-			       "%" PRIu64 " records before that",
+			       "%s is corrupt at offset %" PRId64
+			       " (%s); topic %s has the %" PRIu64 " records before that",
 			       r->dir.path, r->end, r->damage, r->as, r->records);
 	if (r->dir.markers.problem)
 		return kb_fail(EBADMSG, NULL,

@@ -92,6 +92,5 @@ int kb_catch_up(struct kb_nl *nl, bool *clustered)
 	if (kb_interrupted())
 		return kb_fail(EINTR, "run the same command again to continue", "interrupted");
 	return kb_fail(EHOSTDOWN, "'kbroker cluster status' shows why; or use another node",
-		       "this node has lost contact with its cluster, "
-		       "so its topics may be outdated");
+		       "this node has lost contact with its cluster, so its topics may be outdated");
 }

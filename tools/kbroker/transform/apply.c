@@ -98,8 +98,8 @@ static bool take_lines(struct kb_apply *apply, int32_t partition, struct kb_faul
 
 	if (!ended && !apply->told_newline)
 		kb_warn_hint("make the command end each record with a newline",
-			     "the command's last line has no newline; it is treated as a complete "
-			     "record");
+			     "the command's last line has no newline; "
+			     "it is treated as a complete record");
 	apply->told_newline |= !ended;
 	text.partition = partition;
 	text.value = output->bytes;

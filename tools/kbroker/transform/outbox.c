@@ -202,8 +202,7 @@ static void count_partitions(struct kb_outbox *outbox)
 	uint32_t partitions = kbroker_producer_partitions(outbox->producer);
 
 	if (outbox->partitions && partitions != outbox->partitions)
-		kb_warn("topic %s now has %u partitions, so the output may move to other "
-			"partitions",
+		kb_warn("topic %s now has %u partitions, so the output may move to other partitions",
 			outbox->dev.topic, partitions);
 	outbox->partitions = partitions;
 }

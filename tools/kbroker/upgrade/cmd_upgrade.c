@@ -366,8 +366,8 @@ static int report(const struct kb_restart *restart, int64_t pause_ms)
 		kb_json_object_end(&js);
 		kb_json_finish(&js);
 	} else if (restart->name[0]) {
-		printf("broker %s is running with the installed module, %s (%s); it was stopped "
-		       "for %.2f s\n",
+		printf("broker %s is running with the installed module, %s (%s); "
+		       "it was stopped for %.2f s\n",
 		       restart->name, version, source, (double)pause_ms / 1000);
 	} else {
 		printf("the installed module, %s (%s), is loaded; no broker was running\n", version, source);

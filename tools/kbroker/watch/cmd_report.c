@@ -299,8 +299,8 @@ static void collect(FILE *out)
 	}
 	/* With --nodes there are several daemons. */
 	if (is_served)
-		kb_report_run(out, "find /var/lib/kbroker -maxdepth 2 -path '*/daemon*/log' "
-			      "-exec tail -v -n 1000 {} +");
+		kb_report_run(out,
+			      "find /var/lib/kbroker -maxdepth 2 -path '*/daemon*/log' -exec tail -v -n 1000 {} +");
 	kb_progress_end(&progress);
 }
 

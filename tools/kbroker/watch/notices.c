@@ -197,8 +197,7 @@ static void check_shortages(struct kb_watch *watch)
 			one->age_ms > LIMIT_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
 			kb_asprintf("Clients reached the limit %s %s ago. %s", one->config,
 				    kb_human_span(one->age_ms, span),
-				    "Further requests are refused: raise the limit, or reduce "
-				    "usage."),
+				    "Further requests are refused: raise the limit, or reduce usage."),
 			kbroker("broker describe --configs"), "limit_reached", broker->id,
 			.config = one->config,
 		});
@@ -499,16 +498,13 @@ static void check_membership(struct kb_watch *watch)
 
 	if (!cluster->daemon)
 		add(watch, "daemon_silent", KB_NOTICE_PROBLEM, kbroker("cluster start"),
-		    "This node's daemon, kbrokerd, is not running: its broker cannot lead "
-		    "partitions.");
+		    "This node's daemon, kbrokerd, is not running: its broker cannot lead partitions.");
 	else if (cluster->state != KBROKER_CLUSTER_STATE_ACTIVE)
 		add(watch, "broker_down", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "This broker has no session with the controller: it cannot lead partitions.");
 	else if (cluster->controller_lost)
 		put(watch, -1, "no_controller", KB_NOTICE_PROBLEM, kbroker("cluster status"),
-		    "This node's daemon cannot reach a controller: the node is cut off, or most of "
-		    "the cluster's daemons are missing. If they are permanently lost, see 'kbroker "
-		    "cluster rescue'.");
+		    "This node's daemon cannot reach a controller: the node is cut off, or most of the cluster's daemons are missing. If they are permanently lost, see 'kbroker cluster rescue'.");
 }
 
 static void check_peers(struct kb_watch *watch)
@@ -879,8 +875,8 @@ static void check_transactions(struct kb_watch *watch)
 		snprintf(more, sizeof(more), ", and others in %zu more partitions", late - 1);
 	place = kb_asprintf("partition describe %s %" PRId32, now->topics[oldest->topic].name, oldest->index);
 	add(watch, "transaction_open", KB_NOTICE_WARNING, kbroker("%s", place),
-	    "A transaction in %s/%" PRId32 " has been open for %s%s: readers are waiting for it to "
-	    "end.",
+	    "A transaction in %s/%" PRId32
+	    " has been open for %s%s: readers are waiting for it to end.",
 	    now->topics[oldest->topic].name, oldest->index,
 	    kb_human_span(now->at_ms - oldest->txn_ms, span), more);
 	free(place);
@@ -918,8 +914,7 @@ static void check_backups(struct kb_watch *watch)
 
 		add(watch, "history_gap", KB_NOTICE_ERROR,
 		    kbroker_about("backup list %s --history", note->place, "backup --help"),
-		    "The history in %s has lost records. %s If the destination no longer exists, "
-		    "remove %s.",
+		    "The history in %s has lost records. %s If the destination no longer exists, remove %s.",
 		    note->place, "'kbroker backup acknowledge' acknowledges the loss.", note->path);
 	}
 	for (i = 0; i < watch->now.backups.count; i++) {
@@ -938,8 +933,8 @@ static void check_backups(struct kb_watch *watch)
 		else
 			add(watch, "backup_overdue", KB_NOTICE_WARNING,
 			    kb_strdup("journalctl -e -u kbroker-backup"),
-			    "%s has received no complete backup for %s. If it is no longer in use, "
-			    "remove %s.", place->place,
+			    "%s has received no complete backup for %s. If it is no longer in use, remove %s.",
+			    place->place,
 			    kb_human_span(watch->now.at_ms - place->since_ms, span), place->path);
 	}
 }
@@ -956,8 +951,8 @@ static void check_mirror_link(struct kb_watch *watch, const struct kb_mirror_sta
 	kb_human_span(watch->now.at_ms > mirror->since_ms ? watch->now.at_ms - mirror->since_ms : 0, span);
 	if (mirror->state == KB_MIRROR_ENDED)
 		add(watch, "mirror_down", KB_NOTICE_ERROR, log,
-		    "Mirror %s has not run for %s. Start it, or remove it with 'kbroker mirror "
-		    "delete'.", mirror->name,
+		    "Mirror %s has not run for %s. Start it, or remove it with 'kbroker mirror delete'.",
+		    mirror->name,
 		    span);
 	else if (mirror->state == KB_MIRROR_STALLED)
 		add(watch, "mirror_down", KB_NOTICE_ERROR, log,

@@ -113,8 +113,8 @@ static void check_losses(struct kb_watch *watch)
 	if (all.count > 1)
 		snprintf(more, sizeof(more), " %zu partitions have such losses.", all.count);
 	put(watch, "tier_records_lost", KB_NOTICE_ERROR, "tier verify",
-	    kb_asprintf("Offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32 " are missing or "
-			"corrupt in the remote storage.%s",
+	    kb_asprintf("Offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32
+			" are missing or corrupt in the remote storage.%s",
 			all.first->remote.lost_start, all.first->remote.lost_end - 1,
 			now->topics[all.first->topic].name, all.first->index, more));
 }
@@ -178,8 +178,7 @@ static void check_backlog(struct kb_watch *watch)
 	name = name_of(now, all);
 	words = describe_words(now, all.first);
 	put(watch, "tier_backlog", bytes > now->disk.free ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
-	    words, kb_asprintf("%s of %s cannot be removed from the disk until uploaded, and %s "
-			       "has %s left.",
+	    words, kb_asprintf("%s of %s cannot be removed from the disk until uploaded, and %s has %s left.",
 			       kb_human_bytes(bytes, size), name, now->disk.device,
 			       kb_human_bytes(now->disk.free, left)));
 	free(words);

@@ -60,9 +60,9 @@ static int read_token(char token[KB_WEB_TOKEN_MAX + 1], const char *path, FILE *
 	size_t len;
 
 	if (!fstat(fileno(file), &st) && st.st_mode & 0004)
-		kb_warn("every user of this machine can read the token in %s: "
-			"change its mode with 'chmod 600'; if you do not trust all users, "
-			"delete the file to get a new token", path);
+		kb_warn("every user of this machine can read the token in %s: change its mode with 'chmod 600'; "
+			"if you do not trust all users, delete the file to get a new token",
+			path);
 	/* a longer line stays too long */
 	len = fread(text, 1, sizeof(text) - 2, file);
 	if (ferror(file))

@@ -17,8 +17,7 @@ static const struct kb_opt web_opts[] = {
 	{ "listen", 'l', "ADDRESS[:PORT]", "where to listen (default: 127.0.0.1:9308, this machine only)" },
 	{ "token-file", 0, "FILE", "file with the token, created if it does not exist (default: a new token)" },
 	{ "metrics", 0, "local|token|open",
-	  "who may read /metrics without the token: programs on this machine (default), nobody, "
-	  "everybody" },
+	  "who may read /metrics without the token: programs on this machine (default), nobody, everybody" },
 	{ 0 }
 };
 
@@ -209,8 +208,7 @@ static int cmd_web(int argc, char **argv)
 	page_of(&address, url, sizeof(url));
 	name_cookie(&access, url);
 	if (!access.loopback)
-		kb_warn_hint("outside a private network, listen on loopback, and use ssh or a "
-			     "proxy with TLS",
+		kb_warn_hint("outside a private network, listen on loopback, and use ssh or a proxy with TLS",
 			     "other machines can reach %s, and the connection is not encrypted",
 			     url);
 	ret = say_start(&access, url, file);

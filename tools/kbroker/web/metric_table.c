@@ -13,8 +13,7 @@ static const struct kb_metric metrics[] = {
 	/* The broker */
 	{ "kbroker_up", "gauge", "", "1 if the broker is running." },
 	{ "kbroker_ready", "gauge", "",
-	  "1 if the broker is running, and has been in sync in all its partitions once since "
-	  "startup." },
+	  "1 if the broker is running, and has been in sync in all its partitions once since startup." },
 	{ "kbroker_info", "gauge", "name, id, version",
 	  "The broker's name, node id and version. The value is always 1." },
 	{ "kbroker_start_time_seconds", "gauge", "", "Start time of the broker, as a Unix time." },
@@ -24,8 +23,8 @@ static const struct kb_metric metrics[] = {
 
 	/* Health */
 	{ "kbroker_attention", "gauge", "level",
-	  "Number of findings, except few_replicas, listener_missing, probe_late and the web "
-	  "server's own disk_unprobed." },
+	  "Number of findings; "
+	  "few_replicas, listener_missing, probe_late and the web server's disk_unprobed do not count." },
 	{ "kbroker_findings", "gauge", "kind, level, node, config",
 	  "Number of health findings of each kind; absent while there are none." },
 	{ "kbroker_probe_failing", "gauge", "node, kind, probe, error",
@@ -52,8 +51,7 @@ static const struct kb_metric metrics[] = {
 	{ "kbroker_listener_malformed_total", "counter", "listener",
 	  "Number of connections closed because of a malformed request." },
 	{ "kbroker_quota_throttled_total", "counter", "quota",
-	  "Number of times that a quota, such as producer_byte_rate, throttled a connection or "
-	  "a device." },
+	  "Number of times that a quota, such as producer_byte_rate, throttled a connection or a device." },
 	{ "kbroker_quota_throttle_seconds_total", "counter", "quota",
 	  "Total delay that a quota imposed. Each delay counts in full when it begins." },
 
@@ -82,8 +80,7 @@ static const struct kb_metric metrics[] = {
 	{ "kbroker_controller_known", "gauge", "",
 	  "1 if this broker has a session with a controller, or is standalone." },
 	{ "kbroker_leaderless_partitions", "gauge", "",
-	  "Number of partitions without a leader in this broker's metadata. Use the maximum "
-	  "over all brokers." },
+	  "Number of partitions without a leader in this broker's metadata. Use the maximum over all brokers." },
 	{ "kbroker_cluster_problems", "gauge", "",
 	  "Number of problems that the controller reports." },
 	{ "kbroker_cluster_voters", "gauge", "", "Number of voters." },
@@ -94,8 +91,7 @@ static const struct kb_metric metrics[] = {
 	{ "kbroker_cluster_brokers_may_fail", "gauge", "",
 	  "Number of further brokers that can fail without a partition rejecting writes." },
 	{ "kbroker_cluster_partitions_few_replicas", "gauge", "",
-	  "Number of partitions with fewer than three replicas, although there are more "
-	  "brokers." },
+	  "Number of partitions with fewer than three replicas, although there are more brokers." },
 	{ "kbroker_cluster_partitions_few_racks", "gauge", "",
 	  "Number of partitions that could be spread over more racks." },
 	{ "kafka_server_replicamanager_partitioncount", "gauge", "",
@@ -103,19 +99,16 @@ static const struct kb_metric metrics[] = {
 	{ "kafka_server_replicamanager_leadercount", "gauge", "",
 	  "Number of partitions that this broker leads." },
 	{ "kafka_server_replicamanager_underreplicatedpartitions", "gauge", "",
-	  "Number of partitions led by this broker with out-of-sync replicas, other than those "
-	  "that a reassignment is adding." },
+	  "Number of partitions led by this broker with out-of-sync replicas, except those being added." },
 	{ "kafka_server_replicamanager_underminisrpartitioncount", "gauge", "",
-	  "Number of partitions led by this broker that reject writes with acks=all, because "
-	  "their ISR is too small." },
+	  "Number of partitions led by this broker that reject writes with acks=all, because their ISR is too small." },
 	{ "kafka_server_replicamanager_offlinereplicacount", "gauge", "",
 	  "Number of replicas on this broker that are offline, corrupt or being repaired." },
 
 	/* Topics */
 	{ "kafka_topic_partitions", "gauge", "topic", "Number of partitions." },
 	{ "kafka_topic_partition_current_offset", "gauge", "topic, partition",
-	  "Offset after the last record that consumers can read. Its rate is the throughput in "
-	  "records per second." },
+	  "Offset after the last record that consumers can read. Its rate is the throughput in records per second." },
 	{ "kafka_topic_partition_oldest_offset", "gauge", "topic, partition", "Log start offset." },
 	{ "kafka_topic_partition_leader", "gauge", "topic, partition",
 	  "Node id of the leader, or -1 if there is none." },
@@ -131,8 +124,7 @@ static const struct kb_metric metrics[] = {
 	{ "kafka_log_log_size", "gauge", "topic, partition",
 	  "Size of this broker's replica on its disk, in bytes." },
 	{ "kbroker_open_transaction_seconds", "gauge", "topic, partition",
-	  "Age of the oldest open transaction, which blocks read_committed consumers; absent if "
-	  "there is none." },
+	  "Age of the oldest open transaction, which blocks read_committed consumers; absent if there is none." },
 
 	/* Tiered storage */
 	{ "kbroker_tier_local_start_offset", "gauge", "topic, partition",
@@ -155,8 +147,7 @@ static const struct kb_metric metrics[] = {
 	{ "kafka_consumergroup_lag_seconds", "gauge", "consumergroup, topic, partition",
 	  "Age of the next record that the group will consume." },
 	{ "kbroker_consumergroup_unread_partitions", "gauge", "consumergroup",
-	  "Number of partitions with records whose lag is unknown, because the group has no "
-	  "committed offset there." },
+	  "Number of partitions with records whose lag is unknown, because the group has no committed offset there." },
 
 	/* Queues */
 	{ "kbroker_queue_workers", "gauge", "group", "Number of workers and share consumers." },
@@ -167,8 +158,7 @@ static const struct kb_metric metrics[] = {
 	{ "kbroker_queue_delayed_jobs", "gauge", "group, topic, partition",
 	  "Number of jobs that wait for their delivery time or for a retry." },
 	{ "kbroker_queue_blocked_jobs", "gauge", "group, topic, partition",
-	  "Number of jobs that wait for an earlier job with the same key, while the queue has "
-	  "workers." },
+	  "Number of jobs that wait for an earlier job with the same key, while the queue has workers." },
 	{ "kbroker_queue_failed_jobs", "gauge", "group, topic, partition",
 	  "Number of failed jobs whose dead letter is not written yet." },
 	{ "kbroker_queue_oldest_job_seconds", "gauge", "group, topic, partition",

@@ -463,8 +463,7 @@ static enum MHD_Result answer(const struct request *req, const char *url, const 
 
 	if (!kb_web_host_allowed(req->server->access, &req->client))
 		return refuse(req, MHD_HTTP_MISDIRECTED_REQUEST,
-			      "this server accepts only localhost, 127.0.0.1 and [::1] as host "
-			      "names: see --listen\n");
+			      "this server accepts only localhost, 127.0.0.1 and [::1] as host names: see --listen\n");
 	if (!strcmp(url, "/login"))
 		return strcmp(method, "POST") ? refuse(req, MHD_HTTP_METHOD_NOT_ALLOWED, "use POST\n") : log_in(req);
 	if (strcmp(method, "GET") && strcmp(method, "HEAD"))

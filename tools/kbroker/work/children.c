@@ -305,10 +305,10 @@ static void tend(struct kb_child *child, struct kb_processes *all, int64_t now)
 	child->ending = alive || !child->exited;
 	child->look_at = killing ? now + LOOK_MS : MIN(now + LOOK_MS, child->kill_at);
 	if (alive && !child->survivor && now - child->kill_at >= KB_GRACE_MS) {
-		kb_warn_hint("kill it as root, or repair the device or file system that it is "
-			     "waiting for",
-			     "SIGKILL has not terminated process %d; its job is held until it "
-			     "exits", alive);
+		kb_warn_hint("kill it as root, or repair the device or file system that it is waiting for",
+			     "SIGKILL has not terminated process %d; "
+			     "its job is held until it exits",
+			     alive);
 		child->survivor = alive;
 	}
 }

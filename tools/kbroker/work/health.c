@@ -148,13 +148,12 @@ static void tell_retention(struct kb_topic_health *told, const char *topic, cons
 			kb_warn("the oldest job of topic %s is %s old, and retention deletes jobs after %s; add workers, or keep the jobs with 'kbroker topic alter %s --config %s'%s",
 				topic, has, limit, topic, config, kb_retention_shortcut(config));
 		if (kb_hold_names(retention->groups, group))
-			kb_remark("imported jobs stay longer: a hold is also measured from when "
-				  "they were written");
+			kb_remark("imported jobs stay longer: a hold is also measured from when they were written");
 		free(config);
 	}
 	if (begins(&told->too_large, retention->bytes >= 0 && sum->bytes > retention->bytes / 2))
-		kb_warn("%s of jobs are waiting in a partition of topic %s, and retention deletes "
-			"jobs beyond %s; add workers, or raise retention.bytes",
+		kb_warn("%s of jobs are waiting in a partition of topic %s, and retention deletes jobs beyond %s; "
+			"add workers, or raise retention.bytes",
 			kb_human_bytes((uint64_t)sum->bytes, has), topic,
 			kb_human_bytes((uint64_t)retention->bytes, limit));
 }

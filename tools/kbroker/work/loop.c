@@ -175,8 +175,8 @@ int kb_work_cannot_run(const char *program, int err)
 	else if (err == ENOENT && !access(program, F_OK))
 		hint = "a program in this directory needs ./ before its name";
 	else if (err == ENOENT && strchr(program, ' '))
-		hint = "the command is not run by a shell: give its words separately, or use sh -c "
-		       "'...'";
+		hint =
+			"the command is not run by a shell: give its words separately, or use sh -c '...'";
 	else if (err == EACCES)
 		hint = "'chmod +x' makes a file executable";
 	kb_fail(err, hint, "cannot run %s: %s", program, strerror(err));
@@ -222,8 +222,7 @@ static void start_job(struct work *w, const struct kb_delivery *job, int from)
 	}
 	kbroker_worker_ack(queue->worker, &job->message, KBROKER_ACK_RETURN, 0);
 	if (ret == -EAGAIN || ret == -ENOMEM || ret == -ENFILE || ret == -ETXTBSY) {
-		kb_warn_hint("if this persists, lower --jobs, or raise the limit on processes, "
-			     "memory or open files",
+		kb_warn_hint("if this persists, lower --jobs, or raise the limit on processes, memory or open files",
 			     "cannot run %s now: %s; trying again in a second", options->argv[0],
 			     strerror(-ret));
 		w->resume = w->active + RESPAWN_MS;
@@ -364,8 +363,8 @@ static bool ends_idle(struct work *w)
 	}
 	if (topic)
 		status = kb_fail(EAGAIN, "raise a quota that 'kbroker quota list' shows, or group.memory.max.bytes",
-				 "jobs are waiting in topic %s, but this worker does not receive "
-				 "them", topic);
+				 "jobs are waiting in topic %s, but this worker does not receive them",
+				 topic);
 	wind_down(w, status);
 	return true;
 }

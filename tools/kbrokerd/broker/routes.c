@@ -67,8 +67,8 @@ static u64 find_missing(struct kbd_session *session, const struct kbd_state *sta
 			snprintf(text, sizeof(text),
 				 "clients of listener %s (port %u) are sent to the first address of broker %d: %s",
 				 mine->name, mine->port, state->brokers.broker[i].id,
-				 old ? "run 'kbroker cluster upgrade' to let brokers "
-				       "advertise their other addresses" :
+				 old ?
+				       "run 'kbroker cluster upgrade' to let brokers advertise their other addresses" :
 				       "add a listener with this name and protocol there");
 			session->ops->log(session->arg, text);
 		}

@@ -192,8 +192,7 @@ static bool is_more_open(const struct side *a, const struct side *b, char *text)
 	if (!open_port(a) || open_port(b))
 		return false;
 	snprintf(text, TEXT_SIZE,
-		 "At port %u broker %d serves unauthenticated clients, "
-		 "but broker %d has no such listener. %s",
+		 "At port %u broker %d serves unauthenticated clients, but broker %d has no such listener. %s",
 		 open_port(a), a->id, b->id, ALIGN_LISTENERS);
 	return true;
 }

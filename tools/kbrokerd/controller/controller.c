@@ -644,8 +644,8 @@ static void appoint(struct kbd_controller *ctl, u64 now_ms)
 			say(ctl, "electing the leaders of %u partitions after comparing their logs", count - late);
 		if (late)
 			say(ctl,
-			    "electing the leaders of %u partitions without the logs of brokers "
-			    "that are still offline", late);
+			    "electing the leaders of %u partitions without the logs of brokers that are still offline",
+			    late);
 	}
 	kbd_buf_free(&buf);
 }
@@ -808,8 +808,8 @@ static void answer_waiting(struct kbd_controller *ctl)
 {
 	static const struct kbd_result waiting = {
 		.err = EALREADY, .epoch = -1,
-		.text = "the change is waiting for running jobs, "
-			"and will be applied when they have finished"
+		.text =
+			"the change is waiting for running jobs, and will be applied when they have finished"
 	};
 	u64 token;
 

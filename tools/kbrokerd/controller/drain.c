@@ -342,8 +342,8 @@ static bool is_ready(struct kbd_drains *all, const struct kbd_state *state, stru
 		return false;
 	if (late != KBD_NO_BROKER) {
 		snprintf(text, sizeof(text),
-			 "group.share.drain.timeout.ms has expired: "
-			 "the jobs still held at broker %d will run again", late);
+			 "group.share.drain.timeout.ms has expired: the jobs still held at broker %d will run again",
+			 late);
 		all->ops->log(all->arg, text);
 	}
 	drain->writes_ms = all->now_ms;

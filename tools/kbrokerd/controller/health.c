@@ -84,14 +84,12 @@ static void put_daemon(struct kbd_buf *buf, const struct kbd_health_daemon *daem
 		report(buf, KBD_FOUND_DIVERGED, daemon->id, NULL, DIVERGED, daemon->id);
 	else if (!daemon->answers && !daemon->reports)
 		report(buf, KBD_FOUND_DAEMON_SILENT, daemon->id, START,
-		       "The daemon of node %d does not answer. Start it. "
-		       "If it runs, check its port, and run 'kbroker cluster status' there. "
-		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
+		       "The daemon of node %d does not answer. Start it. If it runs, check its port, and run 'kbroker cluster status' there. If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       daemon->id, daemon->id);
 	else if (!daemon->up)
 		report(buf, KBD_FOUND_DAEMON_BEHIND, daemon->id, NULL,
-		       "The daemon of node %d does not keep up with the cluster's log. "
-		       "If this persists, its disk may be full or failing.", daemon->id);
+		       "The daemon of node %d does not keep up with the cluster's log. If this persists, its disk may be full or failing.",
+		       daemon->id);
 }
 
 /* Warn if the loss of one rack would cost the Raft majority. Nodes without a rack are not checked. */
@@ -205,16 +203,13 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 
 	if (broker->fenced && state->rescuing)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL,
-		       "The rescue is waiting for broker %d. "
-		       "On that node, run the command that the rescue printed. "
-		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
+		       "The rescue is waiting for broker %d. On that node, run the command that the rescue printed. If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       id, id);
 	else if (broker->fenced && is_explained(facts, at))
 		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL, "Broker %d is not active.", id);
 	else if (broker->fenced || broker->stopping)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
-		       "Broker %d is %s. Start it. "
-		       "If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
+		       "Broker %d is %s. Start it. If the node is permanently lost, run 'kbroker cluster leave --id %d'.",
 		       id, broker->fenced ? "not active" : "stopping", id);
 	else if (is_unreached(state, facts, at) && !state->recovering)
 		report_unreached(buf, state, facts, at);
@@ -224,8 +219,8 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 		       "The disk of broker %d is full. Free some space, delete a topic, or lower its retention.", id);
 	if (!broker->fenced && facts->refusing[at])
 		report(buf, KBD_FOUND_BROKER_REFUSES, id, NULL,
-		       "Broker %d cannot apply a change, such as a new topic. "
-		       "Its disk may be full: its daemon's log has the cause.", id);
+		       "Broker %d cannot apply a change, such as a new topic. Its disk may be full: its daemon's log has the cause.",
+		       id);
 }
 
 /* ---- partitions ---- */
@@ -392,8 +387,7 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 		    " Too few replicas are in sync.");
 	if (tally->behind.count)
 		snprintf(advice, sizeof(advice),
-			 " Its ISR lacks broker %d. "
-			 "If this persists, run 'kbroker broker status' there.",
+			 " Its ISR lacks broker %d. If this persists, run 'kbroker broker status' there.",
 			 find_behind(&behind->topic->partition[behind->partition]));
 	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
 		    "has a replica that is not in sync", "have replicas that are not in sync",

@@ -344,8 +344,8 @@ const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 {
 	switch (obstacle) {
 	case KBD_STUCK_BROKERS:
-		return "too few nodes can host a replica: "
-		       "add or start a node, or lower the replication factor";
+		return
+		       "too few nodes can host a replica: add or start a node, or lower the replication factor";
 	case KBD_STUCK_MAINTENANCE:
 		return MAINTAINED;
 	case KBD_STUCK_SPACE:
@@ -355,11 +355,11 @@ const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 	case KBD_STUCK_LEADER:
 		return NO_LEADER;
 	case KBD_STUCK_SILENT:
-		return "another of its replicas is on a node that is down: "
-		       "start that node, or remove it";
+		return
+		       "another of its replicas is on a node that is down: start that node, or remove it";
 	case KBD_STUCK_WIDE:
 		return "it would have too many replicas during the move: lower the replication factor";
 	}
-	return "this version does not recognize the reason: "
-	       "run the command on the controller's node";
+	return
+	       "this version does not recognize the reason: run the command on the controller's node";
 }

@@ -208,16 +208,14 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 			 "the disk of broker %d has failed: see 'kbroker cluster status'", silent);
 	else if (silent != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
-			 "broker %d does not respond: "
-			 "start it, or remove it with 'kbroker cluster leave --id %d'",
+			 "broker %d does not respond: start it, or remove it with 'kbroker cluster leave --id %d'",
 			 silent, silent);
 	else if (survey->blocked.topic)
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u cannot move: %s", survey->blocked.topic->name,
 			 survey->blocked.partition, kbd_plan_obstacle_text(KBD_STUCK_LEADER));
 	else if (reconciler->outvoted)
 		snprintf(text, MESSAGE_SIZE,
-			 "without the leaving node, the other daemons would have no majority: "
-			 "start or remove the nodes that do not respond");
+			 "without the leaving node, the other daemons would have no majority: start or remove the nodes that do not respond");
 	else if (state->goals.heal && survey->aims.outage)
 		snprintf(text, MESSAGE_SIZE,
 			 "healing waits while several nodes are down: start or repair them, or %s",
@@ -225,8 +223,8 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 							     "remove them with 'kbroker cluster leave --id N'");
 	else if (cast && cast->cramped)
 		snprintf(text, MESSAGE_SIZE,
-			 "the brokers remain unbalanced, since moves fill no disk beyond %d %%: "
-			 "free disk space, or add a node", KBD_PLAN_FULL_PERCENT);
+			 "the brokers remain unbalanced, since moves fill no disk beyond %d %%: free disk space, or add a node",
+			 KBD_PLAN_FULL_PERCENT);
 	else if (unreported != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
 			 "broker %d does not report its sizes: check its disk and its daemon's log",
@@ -236,8 +234,7 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");
 	else if (!cast && !survey->repairs && !survey->moving && share_waits(state, &survey->aims))
 		snprintf(text, MESSAGE_SIZE,
-			 "new nodes get no replicas while broker %d does not respond: "
-			 "start it, or remove it with 'kbroker cluster leave --id %d'",
+			 "new nodes get no replicas while broker %d does not respond: start it, or remove it with 'kbroker cluster leave --id %d'",
 			 survey->aims.silent, survey->aims.silent);
 }
 

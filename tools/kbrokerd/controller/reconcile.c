@@ -514,8 +514,7 @@ static void reconcile_brokers(struct round *round, bool balanced)
 		else if (needs_healing(round, i))
 			put_node(round, broker->id, KBD_NODE_IS_REPLACED | verdict,
 				 !broker->fenced ? "has had no disk for too long: replacing it" :
-				 "has been unreachable for too long: "
-				 "recreating its replicas on other brokers");
+				 "has been unreachable for too long: recreating its replicas on other brokers");
 	}
 }
 

@@ -104,8 +104,8 @@ static void withdraw_broker(struct kbd_daemon *daemon, u32 verdict)
 	kbd_kernel_withdraw(daemon->kernel,
 			    withdrawn ? KBROKER_WITHDRAWN_SICK : KBROKER_WITHDRAWN_NO);
 	if (withdrawn != before)
-		kbd_log(withdrawn ? "this node is unhealthy: "
-				    "its broker redirects clients to other brokers" :
+		kbd_log(withdrawn ?
+				    "this node is unhealthy: its broker redirects clients to other brokers" :
 				    "the broker no longer redirects its clients");
 }
 

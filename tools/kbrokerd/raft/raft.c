@@ -779,8 +779,7 @@ static void watch_room(struct kbd_raft *log)
 	log->prepared = kbd_raft_prepare_segments(&log->promise_log.io);
 	if (!log->prepared && !log->prepare_ms)
 		log->ops->log(log->arg,
-			      "the disk is too full for the cluster's log: "
-			      "this daemon waits until 8 MiB are free");
+			      "the disk is too full for the cluster's log: this daemon waits until 8 MiB are free");
 	log->prepare_ms = now + PREPARE_MS;
 }
 

@@ -340,8 +340,8 @@ static void apply_register(struct kbd_applying *apply)
 		return kbd_refuse(apply, EXDEV, "broker %d belongs to another cluster", reg.id);
 	if (kbd_goals_departed(state, reg.id))
 		return kbd_refuse(apply, EIDRM,
-				  "node %d has left the cluster: "
-				  "stop it, or join it to the cluster again", reg.id);
+				  "node %d has left the cluster: stop it, or join it to the cluster again",
+				  reg.id);
 	if (state->recovering && reg.previous >= state->next_epoch && reg.previous < BROKER_EPOCH_MAX)
 		state->next_epoch = reg.previous + 1;
 	/* An epoch that was never assigned means that this state is outdated. The broker would lose newer topics. */

@@ -232,8 +232,7 @@ static void check_elected(struct kbd_applying *apply, const struct kbd_partition
 {
 	if (kbd_partition_waits(part, &apply->state->brokers))
 		kbd_refuse(apply, EAGAIN,
-			   "the controller is waiting for the logs of other replicas: "
-			   "start their brokers, or try again later");
+			   "the controller is waiting for the logs of other replicas: start their brokers, or try again later");
 	else if (part->leader == KBD_NO_BROKER)
 		kbd_refuse(apply, EHOSTUNREACH, "no active broker has a replica%s",
 			   unclean ? "" : " with all committed records");
@@ -321,8 +320,7 @@ static bool refuse_drop(struct kbd_applying *apply, const struct kbd_partition *
 	for (i = 0; kbd_set_has(&next.isr, part->isr.id[i]);)
 		i++;
 	kbd_refuse(apply, EBUSY,
-		   "this would remove broker %d, which is in sync, while other brokers in the list "
-		   "are not: wait for them, or keep broker %d in the list",
+		   "this would remove broker %d, which is in sync, while other brokers in the list are not: wait for them, or keep broker %d in the list",
 		   part->isr.id[i], part->isr.id[i]);
 	return true;
 }

@@ -266,8 +266,7 @@ static bool check_replicate(const struct kbd_state *state, const struct kbd_goal
 			    topic->name, topic->partition[0].min_isr, goal->factor);
 	if (goal->factor < state->goals.factor)
 		return deny(result, EBUSY,
-			    "a rebalance is changing all topics to %u replicas: "
-			    "wait for it, or run 'kbroker cluster rebalance --cancel'",
+			    "a rebalance is changing all topics to %u replicas: wait for it, or run 'kbroker cluster rebalance --cancel'",
 			    state->goals.factor);
 	if (state->goals.heal && kbd_topic_is_internal(topic->name) && goal->factor < KBD_INTERNAL_FACTOR &&
 	    goal->factor < kbd_goals_staying(state, KBD_NO_BROKER))
@@ -333,24 +332,21 @@ static bool check_leave(const struct kbd_state *state, s32 id, unsigned int most
 		staying = most;
 	if (!staying)
 		return deny(result, EBUSY,
-			    "the last broker cannot leave: to delete the cluster, "
-			    "stop the broker and the daemon, and empty their directories");
+			    "the last broker cannot leave: to delete the cluster, stop the broker and the daemon, and empty their directories");
 	if (state->goals.factor > staying)
 		return deny(result, EBUSY,
-			    "a rebalance is changing all topics to %u replicas: "
-			    "add a node, or cancel it", state->goals.factor);
+			    "a rebalance is changing all topics to %u replicas: add a node, or cancel it",
+			    state->goals.factor);
 	while ((part = kbd_state_walk(state, &walk))) {
 		count = walk.ref.topic->wanted ?: kbd_goals_replicas(part)->count;
 		if (count > staying && !kbd_topic_is_internal(walk.ref.topic->name))
 			return deny(result, ENOLINK,
-				    "topic '%.50s' has %u replicas, "
-				    "more than the remaining brokers: add a node, "
-				    "or run 'kbroker topic alter TOPIC --replication-factor %u'",
+				    "topic '%.50s' has %u replicas, more than the remaining brokers: add a node, or run 'kbroker topic alter TOPIC --replication-factor %u'",
 				    walk.ref.topic->name, count, staying);
 		if (kbd_set_has(&part->wanted, id))
 			return deny(result, EBUSY,
-				    "a pending reassignment includes broker %d: "
-				    "wait for it, or run 'kbroker cluster rebalance --cancel'", id);
+				    "a pending reassignment includes broker %d: wait for it, or run 'kbroker cluster rebalance --cancel'",
+				    id);
 	}
 	return true;
 }

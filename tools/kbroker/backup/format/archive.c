@@ -93,8 +93,8 @@ int kb_archive_refuse(int err)
 		return kb_fail(err, "all backups in a destination use the same --key-file, or none",
 			       "%s", kb_store_error());
 	return kb_fail(err, err == -ENOSPC || err == -EDQUOT ?
-		       "earlier backups are intact; free space, "
-		       "for example with 'kbroker backup prune', and try again" : NULL,
+		       "earlier backups are intact; "
+		       "free space, for example with 'kbroker backup prune', and try again" : NULL,
 		       "%s", kb_store_error());
 }
 
@@ -166,8 +166,7 @@ void kb_archive_warn_missing(const struct kb_archive *archive)
 	size_t i;
 
 	for (i = 0; i < archive->missing_count; i++)
-		kb_warn_hint("if you need that backup, "
-			     "restore the file before a prune removes its objects",
+		kb_warn_hint("if you need that backup, restore the file before a prune removes its objects",
 			     "the manifest of backup %s is missing", archive->missing[i]);
 }
 
@@ -305,8 +304,7 @@ static int blame_key(const struct kb_archive *archive, size_t index, const char 
 
 	if (can_decrypt(archive, index - 1) || can_decrypt(archive, index + 1))
 		err = kb_store_fail(-EBADMSG,
-				    "%s/%s is corrupt, "
-				    "or is encrypted with a different key than the rest",
+				    "%s/%s is corrupt, or is encrypted with a different key than the rest",
 				    archive->store->location, key);
 	else
 		err = kb_store_fail(-ENOKEY, "%s", cause);

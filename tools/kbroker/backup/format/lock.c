@@ -122,8 +122,8 @@ int kb_lock_check(struct kb_lock *lock)
 	if (err != -ENOENT)
 		return err;
 	return kb_store_fail(-ENOLCK,
-			     "another command has removed the lock in %s, "
-			     "perhaps after a pause or a clock change; run the command again",
+			     "another command has removed the lock in %s, perhaps after a pause or a clock change; "
+			     "run the command again",
 			     lock->store->location);
 }
 
@@ -242,8 +242,8 @@ static int try_lock(struct kb_lock *lock)
 	err = err ?: store->ops->list(store, PREFIX, take_lock, &survey);
 	if (!err && survey.now < 0)
 		err = kb_store_fail(-ENOLCK,
-				    "%s does not list an object that was just written, "
-				    "so it cannot be used for backups", store->location);
+				    "%s does not list an object that was just written, so it cannot be used for backups",
+				    store->location);
 	for (i = 0; i < survey.count; i++) {
 		const char *key = survey.keys[i];
 
@@ -272,13 +272,12 @@ static int refuse(const struct kb_lock *lock, int err)
 {
 	if (err == -EBUSY)
 		return kb_fail(err,
-			       "try again when it has ended; if it was killed on another machine, "
-			       "its lock expires after ten minutes",
+			       "try again when it has ended; "
+			       "if it was killed on another machine, its lock expires after ten minutes",
 			       "%s", kb_store_error());
 	if (lock->prune && (err == -ENOSPC || err == -EDQUOT))
 		return kb_fail(err,
-			       "raise its size limit, "
-			       "or remove the two oldest files in its directory 'backups'",
+			       "raise its size limit, or remove the two oldest files in its directory 'backups'",
 			       "the destination is too full to write the prune's lock: %s",
 			       kb_store_error());
 	return kb_archive_refuse(err);

@@ -217,8 +217,8 @@ static int report_lost(struct source *src, const struct kb_run *run)
 	pthread_mutex_lock(&src->all->mutex);
 	kb_warn_hint("check the destination's storage; "
 		     "the next backup writes these records again if the log still has them",
-		     "cannot read back offsets %" PRId64 " to %" PRId64 " of %s "
-		     "partition %" PRId32 ": %s", run->first, run->end - 1, tree->saved->topic.name,
+		     "cannot read back offsets %" PRId64 " to %" PRId64
+		     " of %s partition %" PRId32 ": %s", run->first, run->end - 1, tree->saved->topic.name,
 		     tree->index, kb_store_error());
 	pthread_mutex_unlock(&src->all->mutex);
 	if (run->tier)

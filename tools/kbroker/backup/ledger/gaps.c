@@ -112,8 +112,8 @@ static int find_first(const struct checking *c, const struct kb_topic *topic,
 		*first = 0;
 	else
 		kb_warn_hint("if they were newer than the hold, check the topic's retention limits",
-			     "the first backup of %s partition %" PRId32 " begins at "
-			     "offset %" PRId64 ", because older records were deleted", topic->name,
+			     "the first backup of %s partition %" PRId32
+			     " begins at offset %" PRId64 ", because older records were deleted", topic->name,
 			     extent->index, extent->base);
 	return 0;
 }

@@ -313,8 +313,8 @@ static void warn_of(struct kb_json *js, const char *topic, struct kb_loss loss, 
 	(void)js;
 	(void)acknowledged;
 	kb_warn_hint("restore any missing objects from a copy, or run 'kbroker backup acknowledge'",
-		     "the history has lost offsets %" PRId64 " to %" PRId64 " of %s "
-		     "partition %" PRId32, loss.first, loss.end - 1, topic, loss.index);
+		     "the history has lost offsets %" PRId64 " to %" PRId64
+		     " of %s partition %" PRId32, loss.first, loss.end - 1, topic, loss.index);
 }
 
 void kb_losses_warn(const struct kb_losses *losses)

@@ -295,8 +295,8 @@ static int check_start(struct kb_past *past, const struct reader *r)
 
 	if (chain->rival)
 		err = kb_store_fail(-ENODATA,
-				    "records in the log were replaced: "
-				    "backup %" PRId64 " has a different record at offset %" PRId64,
+				    "records in the log were replaced: backup %" PRId64
+				    " has a different record at offset %" PRId64,
 				    chain->rival->last_backup, chain->start);
 	else if (chain->start && past->unread &&
 		 (!oldest || past->unread <= oldest->extent->first_backup))

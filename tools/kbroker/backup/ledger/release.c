@@ -24,8 +24,8 @@ int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own)
 		ret = kb_fail(EEXIST, hint, "this destination already has the hold %s", hold);
 	else if (group && group->offsets_count)
 		ret = kb_fail(EEXIST, hint,
-			      "another destination has the hold %s, "
-			      "or this one has lost its history", hold);
+			      "another destination has the hold %s, or this one has lost its history",
+			      hold);
 	kb_groups_free(&groups);
 	free(hint);
 	free(name);

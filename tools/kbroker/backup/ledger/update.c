@@ -232,10 +232,9 @@ static int finish(struct updating *u)
 	if (kb_ledger_check_expiry(&u->ledger))
 		return KB_REFUSED;
 	if (u->ledger.hold && u->ledger.home != home_of(u->ledger.place))
-		kb_warn_hint("if it replaces the original destination, "
-			     "pass --keep-history and --hold again",
-			     "the destination was moved or copied, "
-			     "so it does not advance the hold without '--hold %s'", u->ledger.hold);
+		kb_warn_hint("if it replaces the original destination, pass --keep-history and --hold again",
+			     "the destination was moved or copied, so it does not advance the hold without '--hold %s'",
+			     u->ledger.hold);
 	else if (u->ledger.hold && kb_ledger_release(u->nl, &u->losses, u->saving, &u->added))
 		return KB_REFUSED;
 	if (u->added.lost)

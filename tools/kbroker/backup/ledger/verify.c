@@ -114,8 +114,8 @@ static int check_extent(struct verifying *v, const struct kb_extent *extent,
 	if (cursor.rebuilt)
 		kb_workers_say(&v->workers,
 			       kb_warn_hint("check the destination's storage",
-					    "the history of %s partition %" PRId32 " has lost an "
-					    "object list, but none of its objects",
+					    "the history of %s partition %" PRId32
+					    " has lost an object list, but none of its objects",
 					    extent->saved.topic.name, extent->index));
 	kb_cursor_release(&cursor);
 	return err;

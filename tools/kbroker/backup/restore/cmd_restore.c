@@ -133,10 +133,9 @@ static int note_originals(struct kb_restoring *r)
 			err = kb_original_save(history, topic->id, &original);
 	}
 	if (err)
-		kb_warn_hint("read their older records with "
-			     "'kbroker consume --history PLACE --backup NUMBER'",
-			     "topics that are restored without records are not linked to "
-			     "their history: %s", kb_store_error());
+		kb_warn_hint("read their older records with 'kbroker consume --history PLACE --backup NUMBER'",
+			     "topics that are restored without records are not linked to their history: %s",
+			     kb_store_error());
 	kb_catalog_free(&catalog);
 	history->ops->close(history);
 	return ret;
@@ -183,17 +182,15 @@ static int restore(struct kb_restoring *r)
 		incomplete += r->targets[i].incomplete;
 	if (ret == KB_OK && incomplete)
 		return kb_fail(EBADMSG,
-			       "restore the objects and try again, "
-			       "or add --skip-damaged to continue without their records",
-			       "%zu topic%s unfinished and read-only, "
-			       "because the backup has missing or corrupt objects", incomplete,
+			       "restore the objects and try again, or add --skip-damaged to continue without their records",
+			       "%zu topic%s unfinished and read-only, because the backup has missing or corrupt objects",
+			       incomplete,
 			       incomplete == 1 ? " stays" : "s stay");
 	if (ret == KB_OK && r->partial && !kb_opt_has("accept-partial"))
 		return kb_fail(ENODATA,
 			       "--backup chooses another backup; "
 			       "--accept-partial accepts this result",
-			       "the restore is partial: "
-			       "it has everything except what is listed above");
+			       "the restore is partial: it has everything except what is listed above");
 	return ret;
 }
 

@@ -270,10 +270,8 @@ static int check_cut(const struct kb_restore_target *target)
 	for (p = 0; kb_saved_topic_compacted(saved) && p < saved->topic.partitions; p++)
 		if (target->ends[p] < saved->parts[p].end)
 			return kb_fail(EINVAL,
-				       "skip it with --exclude, "
-				       "and restore it from an earlier backup with --backup",
-				       "--until cannot cut topic %s: it is compacted, "
-				       "so the values that its keys had then may have been removed",
+				       "skip it with --exclude, and restore it from an earlier backup with --backup",
+				       "--until cannot cut topic %s: it is compacted, so the values that its keys had then may have been removed",
 				       saved->topic.name);
 	return KB_OK;
 }
@@ -303,8 +301,7 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 		return KB_REFUSED;
 	if (verdict < 0 || (!verdict && !kb_restore_same_configs(target, there)))
 		return kb_fail(EEXIST,
-			       "choose another name with --as or --prefix, "
-			       "skip it with --exclude, or delete it",
+			       "choose another name with --as or --prefix, skip it with --exclude, or delete it",
 			       "topic %s exists", target->name);
 	if (target->beyond)
 		kb_warn("topic %s has newer records than this backup, and keeps them; "
@@ -333,10 +330,9 @@ static void name_what_lacks(struct kb_restoring *r)
 			kb_restore_check_cover(r, target);
 		if (target->state == KB_TARGET_NEW && !r->replicas && target->replicas &&
 		    target->replicas < target->saved->topic.replication_factor)
-			kb_warn_hint("add nodes, "
-				     "then run 'kbroker cluster rebalance --replication-factor N'",
-				     "topic %s had %" PRId32 " replicas, "
-				     "and gets %" PRId32 ", because too few brokers are running",
+			kb_warn_hint("add nodes, then run 'kbroker cluster rebalance --replication-factor N'",
+				     "topic %s had %" PRId32
+				     " replicas, and gets %" PRId32 ", because too few brokers are running",
 				     target->name, target->saved->topic.replication_factor,
 				     target->replicas);
 	}

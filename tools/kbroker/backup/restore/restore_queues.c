@@ -46,13 +46,13 @@ static int apply(struct kb_restoring *r, struct kb_job_change *change, const cha
 	/* Another run would not get past these errors. */
 	if (err == -ENOBUFS || err == -EOPNOTSUPP || err == -EINVAL)
 		kb_restore_lacks(r,
-				 "the list of jobs that queue %s has %s in topic %s, "
-				 "so the queue %s: %s", group, verb, change->topic, harm,
+				 "the list of jobs that queue %s has %s in topic %s, so the queue %s: %s",
+				 group, verb, change->topic, harm,
 				 kb_job_change_cause(err));
 	else if (err)
 		ret = kb_fail(-err, "run this again, or add '--without offsets'",
-			      "cannot restore the list of jobs that queue %s has %s in topic %s: "
-			      "%s", group, verb, change->topic, kb_job_change_cause(err));
+			      "cannot restore the list of jobs that queue %s has %s in topic %s: %s",
+			      group, verb, change->topic, kb_job_change_cause(err));
 	free(group);
 	return ret;
 }

@@ -160,8 +160,8 @@ static bool report_lost(struct hand *hand, struct writer *w, const struct kb_run
 	}
 	w->target->skipped++;
 	kb_workers_say(workers, kb_warn_hint("another backup may have these records",
-					     "skipped offsets %" PRId64 " to %" PRId64 " of %s "
-					     "partition %" PRId32 ": %s", run->first, run->end - 1,
+					     "skipped offsets %" PRId64 " to %" PRId64
+					     " of %s partition %" PRId32 ": %s", run->first, run->end - 1,
 					     w->target->name, w->index, kb_store_error()));
 	return true;
 }

@@ -32,8 +32,7 @@ static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, j
 		} else if (warn && !json_equal(there, setting)) {
 			kb_warn_hint(kind == KB_SETTING_OFFSET ?
 				     "'kbroker group reset-offsets' changes an offset" :
-				     "to use the one from the backup, "
-				     "remove the broker's and restore again",
+				     "to use the one from the backup, remove the broker's and restore again",
 				     "the broker keeps its %s %s, which differs from the backup",
 				     kb_setting_type(kind), key);
 		}
@@ -58,8 +57,7 @@ static int store_missing(struct kb_restoring *r, enum kb_setting_kind kind, json
 			if (!kb_restore_leaves_out("passwords"))
 				kb_restore_lacks(r,
 						 "user %s: the backup has no passwords; "
-						 "'--without passwords' accepts that, and "
-						 "'kbroker user add' creates the user",
+						 "'--without passwords' accepts that, and 'kbroker user add' creates the user",
 						 name);
 			free(name);
 			continue;
@@ -153,8 +151,8 @@ static int check_id(const json_t *id, bool group)
 	if (then && now && !kb_value_has_local_name(id, group))
 		ret = kb_fail(ENOENT, group ? "create it with groupadd, with any numeric id" :
 			      "create it with useradd, with any numeric id",
-			      "this machine has no %s %s, "
-			      "and restoring its numeric id would give its access to %s", group ?
+			      "this machine has no %s %s, and restoring its numeric id would give its access to %s",
+			      group ?
 			      "group" : "user", kb_disarm(then), kb_disarm(now));
 	json_decref(here);
 	free(then);

@@ -82,8 +82,7 @@ static void choose_guard(struct kb_restoring *r, struct kb_restore_target *targe
 		kb_nl_call(&r->nl, kb_request(&r->nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP),
 			   take_level, &level);
 	if (level < needed) {
-		kb_warn_hint("run 'kbroker cluster upgrade', "
-			     "then set the config with 'kbroker topic alter'",
+		kb_warn_hint("run 'kbroker cluster upgrade', then set the config with 'kbroker topic alter'",
 			     "topic %s loses its dead.letter.source, which needs cluster level %u",
 			     target->name, needed);
 		return;
@@ -169,8 +168,8 @@ int kb_restore_check_options(const struct kb_restoring *r, const struct kb_resto
 
 			if (has && (wanted->value ? !same_value(wanted->value, has->value) : !has->is_default))
 				ret = kb_fail(EEXIST, hint,
-					      "topic %s is already restored, "
-					      "so '--%s %s' has no effect", target->name,
+					      "topic %s is already restored, so '--%s %s' has no effect",
+					      target->name,
 					      options[o], text);
 			free(name);
 		}
@@ -209,14 +208,14 @@ static int check_deleted(const struct kb_restore_target *target)
 		return kb_fail(ENODATA,
 			       "delete it, and restore it with '--config retention.ms=-1'; "
 			       "--let-expire accepts it as it is",
-			       "topic %s was restored, but %" PRId64 " of the backup's %" PRId64 " "
-			       "offsets have since been deleted", target->name, target->deleted,
+			       "topic %s was restored, but %" PRId64 " of the backup's %" PRId64
+			       " offsets have since been deleted", target->name, target->deleted,
 			       offsets);
 	if (target->deleted)
-		kb_warn_hint("if you need them, "
-			     "restore the topic with --as and '--config retention.ms=-1'",
-			     "topic %s has deleted %" PRId64 " of the backup's offsets since "
-			     "it was restored", target->name, target->deleted);
+		kb_warn_hint("if you need them, restore the topic with --as and '--config retention.ms=-1'",
+			     "topic %s has deleted %" PRId64
+			     " of the backup's offsets since it was restored",
+			     target->name, target->deleted);
 	return KB_OK;
 }
 
@@ -229,8 +228,8 @@ static void warn_of_size(const struct kb_restore_target *target)
 	if (kb_topic_mirror_source(&target->saved->topic) && !(source && source->value && *source->value) &&
 	    limit && limit->value && !strcmp(limit->value, "-1"))
 		kb_warn_hint("if the source had a limit, set it with 'kbroker topic alter'",
-			     "topic %s has no size limit: it was a mirror, "
-			     "so the backup lacks its source's retention.bytes", target->name);
+			     "topic %s has no size limit: it was a mirror, so the backup lacks its source's retention.bytes",
+			     target->name);
 }
 
 /* Does @group get a position after the first record of partition @p? */
@@ -311,8 +310,8 @@ int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_res
 		return kb_fail(ETIME,
 			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them; "
 			       "--let-expire accepts it",
-			       "retention would immediately delete up to %" PRId64 " of "
-			       "the %" PRId64 " records of topic %s", most, target->records,
+			       "retention would immediately delete up to %" PRId64
+			       " of the %" PRId64 " records of topic %s", most, target->records,
 			       target->name);
 	if (most)
 		kb_warn("retention will delete up to %" PRId64 " of the %" PRId64

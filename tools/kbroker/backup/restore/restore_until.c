@@ -146,8 +146,8 @@ static void add_protection(struct kb_restoring *r, const struct kb_manifest *nex
 	if (has_authorizer(&next->broker_configs) && !has_authorizer(&r->manifest.broker_configs) &&
 	    !has_authorizer(&r->broker_info.configs))
 		kb_restore_lacks(r,
-				 "the protection of topic %s: ACLs were enabled after backup %lld, "
-				 "and are disabled here", topic, atoll(r->manifest.id));
+				 "the protection of topic %s: ACLs were enabled after backup %lld, and are disabled here",
+				 topic, atoll(r->manifest.id));
 	json_array_foreach(next->settings[KB_SETTING_ACL], i, acl) {
 		if (!kb_acl_covers(acl, topic))
 			continue;
@@ -267,8 +267,8 @@ void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_targ
 	kb_human_time(r->manifest.started, time);
 	if (late)
 		kb_restore_lacks(r,
-				 "the records that topic %s may have received between %s and the "
-				 "time of --until: %s", saved->topic.name, time,
+				 "the records that topic %s may have received between %s and the time of --until: %s",
+				 saved->topic.name, time,
 				 kb_saved_topic_compacted(saved) ?
 				 "it is compacted, so it is restored as that backup has it" :
 				 "no backup continues that one");
@@ -276,7 +276,7 @@ void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_targ
 		kb_restore_lacks(r, "records that topic %s had at the time of --until: they were deleted before %s",
 				 saved->topic.name, time);
 	else if (deleted && r->manifest.started >= r->until)
-		kb_warn("no backup is older than the time of --until, "
-			"so topic %s starts at the log start offsets of %s", saved->topic.name,
+		kb_warn("no backup is older than the time of --until, so topic %s starts at the log start offsets of %s",
+			saved->topic.name,
 			time);
 }

@@ -163,8 +163,7 @@ static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 				"the current offsets of groups that have no coordinator; "
 				"'--exclude __consumer_offsets' leaves them out");
 	else if (!whole)
-		kb_warn_hint("repair the cluster (see 'kbroker cluster status'), "
-			     "and make another backup",
+		kb_warn_hint("repair the cluster (see 'kbroker cluster status'), and make another backup",
 			     "the backup lacks the offsets of groups that have no coordinator");
 	if (!manifest->secrets && !kb_opt_has("secrets") && json_array_size(manifest->settings[KB_SETTING_USER]))
 		kb_remark("the backup has the users without their passwords; '--secrets yes' saves the hashes, too");
@@ -310,8 +309,7 @@ static int find_previous(struct kb_saving *saving, size_t i, bool again)
 		err = kb_archive_read(&saving->archive, i, true, &old);
 		if (err == -EPROTONOSUPPORT || kb_run_is_lost(saving->archive.store, err)) {
 			if (!again)
-				kb_warn_hint("if that backup is corrupt, "
-					     "remove it with 'kbroker backup prune --backup ID'",
+				kb_warn_hint("remove a corrupt backup with 'kbroker backup prune --backup ID'",
 					     "%s; this backup does not rely on it",
 					     kb_store_error());
 			continue;
@@ -354,8 +352,7 @@ static int survey_objects(struct kb_saving *saving)
 	for (i = 0; i < saving->inventory.count; i++)
 		archived += saving->inventory.list[i].archived;
 	if (archived)
-		kb_warn_hint("remove the lifecycle rule that archives them, "
-			     "and make a backup with --full",
+		kb_warn_hint("remove the lifecycle rule that archives them, and make a backup with --full",
 			     "the bucket has archived objects, which a restore cannot read: %zu",
 			     archived);
 	return err ? kb_archive_refuse(err) : KB_OK;
@@ -446,8 +443,8 @@ static int print_result(const struct kb_manifest *manifest)
 	}
 	if (kb_manifest_is_partial(manifest) && !kb_opt_has("accept-partial"))
 		return kb_fail(ENODATA, "'kbroker top' shows the causes; --exclude skips a topic",
-			       "backup %s is partial: "
-			       "it has everything except what is listed above", manifest->id);
+			       "backup %s is partial: it has everything except what is listed above",
+			       manifest->id);
 	return kb_out_check();
 }
 

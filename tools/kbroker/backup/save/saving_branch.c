@@ -182,8 +182,8 @@ int kb_saving_choose_branch(struct kb_saving *saving, size_t *usable)
 		saving->manifest.branch = atoll(saving->manifest.id);
 		kb_warn_hint("if this broker is a copy, give it its own destination; "
 			     "see BRANCHES in kbroker-backup(8)",
-			     "the broker lacks records of backup %s, "
-			     "so this one begins a new branch", archive->ids[newest]);
+			     "the broker lacks records of backup %s, so this one begins a new branch",
+			     archive->ids[newest]);
 	}
 	return KB_OK;
 }

@@ -193,19 +193,18 @@ static void warn_of_losses(struct copying *c, const struct reader *r)
 	int64_t start = kb_partition_log_start(r->part);
 
 	if (r->new_from < start)
-		kb_workers_say(&c->workers, kb_warn_hint("back up more often, "
-							 "or increase the topic's retention",
-							 "offsets %" PRId64 " to %" PRId64 " of %s "
-							 "partition %" PRId32 " were deleted "
-							 "before any backup had them", r->new_from,
+		kb_workers_say(&c->workers, kb_warn_hint("back up more often, or increase the topic's retention",
+							 "offsets %" PRId64 " to %" PRId64
+							 " of %s partition %" PRId32
+							 " were deleted before any backup had them",
+							 r->new_from,
 							 start - 1, r->saved->topic.name,
 							 r->index));
 	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) && kb_mono_ms() - r->began_ms > kept_ms)
 		kb_workers_say(&c->workers,
-			       kb_warn_hint("increase delete.retention.ms, "
-					    "and make another backup with --full",
-					    "reading %s partition %" PRId32 " took longer than its "
-					    "delete.retention.ms; "
+			       kb_warn_hint("increase delete.retention.ms, and make another backup with --full",
+					    "reading %s partition %" PRId32
+					    " took longer than its delete.retention.ms; "
 					    "the backup can have keys that were deleted meanwhile",
 					    r->saved->topic.name, r->index));
 }
@@ -283,12 +282,11 @@ static void report_lost(void *arg, const char *key)
 {
 	struct copying *c = ((struct repair *)arg)->c;
 
-	kb_workers_say(&c->workers, kb_warn_hint("find the cause, such as a lifecycle rule, "
-						 "and run 'kbroker backup verify'",
-						 "%s/%s is missing or corrupt, so earlier backups "
-						 "are incomplete; "
-						 "this one copies its records again",
-						 c->saving->archive.store->location, key));
+	kb_workers_say(&c->workers,
+		       kb_warn_hint("look for a lifecycle rule, and run 'kbroker backup verify'",
+				    "%s/%s is missing or corrupt, so earlier backups are incomplete; "
+				    "this one copies its records again",
+				    c->saving->archive.store->location, key));
 }
 
 /* If the log still has all its batches, the object gets its old name, and the earlier backups are whole again. */
@@ -351,8 +349,10 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 	err = kb_source_position(r->fd, &at);
 	if (!err && !compacted && at.log_start <= old->last_batch)
 		kb_workers_say(&c->workers,
-			       kb_warn("%s partition %" PRId32 " has lost or replaced records "
-				       "since the last backup; this backup copies all of it", name,
+			       kb_warn("%s partition %" PRId32
+				       " has lost or replaced records since the last backup; "
+				       "this backup copies all of it",
+				       name,
 				       r->index));
 	return err;
 }

@@ -271,8 +271,8 @@ static void take_cut_partition(const struct kb_nl_msg *msg, void *arg)
 		work->errors[p] = -EBADMSG;
 	else
 		kb_saving_lacks(&saved->lacks,
-				"%s partition %" PRIu32 " from offset %" PRId64 " on: "
-				"its log has a corrupt batch", saved->topic.name, p,
+				"%s partition %" PRIu32 " from offset %" PRId64
+				" on: its log has a corrupt batch", saved->topic.name, p,
 				saved->parts[p].end);
 }
 

@@ -83,8 +83,8 @@ static int is_readable(struct referrer *r)
 		return count > 0;
 	pthread_mutex_lock(&r->all->mutex);
 	kb_warn_hint("use the same --key-file as the tier service, and run 'kbroker tier verify'",
-		     "the backup copies all of %s partition %" PRId32 ", as it cannot "
-		     "read its tier: %s", r->saved->topic.name, r->folder.partition,
+		     "the backup copies all of %s partition %" PRId32
+		     ", as it cannot read its tier: %s", r->saved->topic.name, r->folder.partition,
 		     kb_store_error());
 	pthread_mutex_unlock(&r->all->mutex);
 	return 0;

@@ -154,8 +154,9 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 				     "check that its issuer is the right one for this server");
 	if (CODE_IS(e, "InvalidAccessKeyId"))
 		return kb_store_fail(-EACCES,
-				     "%s does not recognize the access_key_id in %s; check it, "
-				     "and endpoint_url", conf->endpoint, key->origin);
+				     "%s does not recognize the access_key_id in %s; "
+				     "check it, and endpoint_url",
+				     conf->endpoint, key->origin);
 	if (CODE_IS(e, "SignatureDoesNotMatch"))
 		return kb_store_fail(-EACCES, "%s refuses the signature; check the secret_access_key in %s",
 				     conf->endpoint, key->origin);

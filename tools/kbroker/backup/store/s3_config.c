@@ -334,9 +334,9 @@ static int read_file(struct search *s, const char *path, bool own)
 		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
 	if (ret == KB_OK && !s->quiet && one.text[SECRET] &&
 	    S_ISREG(st.st_mode) && st.st_mode & 0004)
-		kb_warn("every user of this machine can read the secret key in %s: "
-			"change its mode with 'chmod 600'; if you do not trust all users, "
-			"also replace the key", path);
+		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'; "
+			"if you do not trust all users, also replace the key",
+			path);
 	merge(&s->values, &one, own);
 	if (len > 0)
 		explicit_bzero(text, (size_t)(len + len / 2));
@@ -413,15 +413,14 @@ static int read_url(const char *url, struct kb_s3_config *conf)
 		return kb_usage("an S3 URL has the form s3://BUCKET/PREFIX; "
 				"a bucket's name has letters, digits, '.' and '-'");
 	if (strlen(rest + len) > PREFIX_BYTES_MAX || !consists_of(rest + len, KB_S3_KEY_CHARACTERS))
-		return kb_usage("the prefix in an S3 URL can have up to %d letters, digits, '.', "
-				"'_', '-' and '/'", PREFIX_BYTES_MAX);
+		return kb_usage("the prefix in an S3 URL can have up to %d letters, digits, '.', '_', '-' and '/'",
+				PREFIX_BYTES_MAX);
 	path = kb_strdup(rest + len);
 	conf->prefix = kb_alloc(strlen(path) + 2);
 	to = conf->prefix;
 	for (part = strtok_r(path, "/", &next); part && ret == KB_OK; part = strtok_r(NULL, "/", &next)) {
 		if (!strcmp(part, ".") || !strcmp(part, ".."))
-			ret = kb_usage("the prefix in an S3 URL cannot have '.' or '..' "
-				       "between slashes");
+			ret = kb_usage("the prefix in an S3 URL cannot have '.' or '..' between slashes");
 		to += sprintf(to, "%s/", part);
 	}
 	free(path);
@@ -525,8 +524,7 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf, bool
 	conf->loopback = s.loopback;
 	if (!quiet && !s.tls && !s.loopback && !is_on_host(&s))
 		kb_warn_hint("use https:// in endpoint_url, and ca_bundle for a private CA",
-			     "%s does not use TLS: "
-			     "others on the network can read and change the records",
+			     "%s does not use TLS: others on the network can read and change the records",
 			     conf->endpoint);
 	return KB_OK;
 }
@@ -537,8 +535,8 @@ static void check_sts(const char *url)
 
 	if (kb_s3_endpoint_parse(url, &s) && !s.tls && !s.loopback && !is_on_host(&s))
 		kb_warn_hint("use https:// in endpoint_url_sts",
-			     "%s does not use TLS: "
-			     "others on the network can read the token and the key", url);
+			     "%s does not use TLS: others on the network can read the token and the key",
+			     url);
 }
 
 unsigned int kb_s3_attempts_default = 10;

@@ -36,8 +36,8 @@ void kb_store_warn_expiry(const struct kb_store *place)
 	if (!expiry || !(expiry->backups_ms || expiry->history_ms))
 		return;
 	kb_warn_hint("remove the rule; 'kbroker backup prune' and retention delete objects safely",
-		     "a lifecycle rule deletes objects in %s after %s, "
-		     "even if they are still needed", place->location,
+		     "a lifecycle rule deletes objects in %s after %s, even if they are still needed",
+		     place->location,
 		     kb_human_span(expiry->backups_ms ?: expiry->history_ms, span));
 }
 
@@ -62,8 +62,9 @@ int kb_store_open_plain(const char *location, bool create, struct kb_store **sto
 	if (scheme == 2 && !strncasecmp(location, "s3", 2))
 		return kb_store_open_s3(location, store);
 	/* The rest of a URL can have a password. */
-	return kb_usage("backups cannot be kept at %.*s://; specify a directory, "
-			"or s3://BUCKET/PREFIX", (int)scheme, location);
+	return kb_usage("backups cannot be kept at %.*s://; "
+			"specify a directory, or s3://BUCKET/PREFIX",
+			(int)scheme, location);
 }
 
 int kb_store_open(const char *location, bool create, struct kb_store **store)
