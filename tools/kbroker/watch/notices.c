@@ -259,7 +259,8 @@ static bool is_full(const struct kb_watch *watch)
 static const char *space_remedy(const struct kb_snap_topic *topic)
 {
 	if (!topic->remote.tiered || topic->copy_disabled)
-		return "Lower its retention.ms or retention.bytes";
+		return "Lower its retention.ms or retention.bytes; "
+		       "a partition with one segment (see segment.bytes) is freed only as a whole";
 	if (topic->remote.lag_bytes > topic->bytes / 2)
 		return "Most of that is not uploaded yet: check the remote storage and its service";
 	return "Lower its local.retention.ms or local.retention.bytes";
