@@ -327,6 +327,7 @@ static void registration_endpoints(struct kbd_applying *apply, const struct regi
 
 static void apply_register(struct kbd_applying *apply)
 {
+	static const u8 none[KBD_UUID_SIZE];
 	struct kbd_state *state = apply->state;
 	struct kbd_broker *broker;
 	struct kbd_member *member;
@@ -337,7 +338,10 @@ static void apply_register(struct kbd_applying *apply)
 	if (!registration_read(apply, &reg))
 		return kbd_refuse(apply, EINVAL, "the broker's registration lacks an id");
 	if (memcmp(reg.cluster, state->cluster_id, KBD_UUID_SIZE))
-		return kbd_refuse(apply, EXDEV, "broker %d belongs to another cluster", reg.id);
+		return kbd_refuse(apply, EXDEV, memcmp(state->cluster_id, none, KBD_UUID_SIZE) ?
+				  "broker %d belongs to another cluster" :
+				  "broker %d must wait: the cluster is still being created",
+				  reg.id);
 	if (kbd_goals_departed(state, reg.id))
 		return kbd_refuse(apply, EIDRM,
 				  "node %d has left the cluster: stop it, or join it to the cluster again",
