@@ -172,6 +172,9 @@ static bool kbr_upkeep_check_full(struct kbr_broker *broker)
 {
 	u64 total, avail;
 
+	if (READ_ONCE(broker->lacked_space))
+		pr_warn_ratelimited("%s: rejecting writes: no space left on the disk\n",
+				    broker->name);
 	/* Only a refused append shows an exceeded quota, or a lack of inodes. */
 	if (READ_ONCE(broker->lacked_space) || READ_ONCE(broker->disk_full)) {
 		WRITE_ONCE(broker->lacked_space, false);

@@ -32,6 +32,8 @@ END
 check_equal "a full disk is ENOSPC" "${written#* }" ENOSPC
 check_fails "and so it is for a line without a newline" "No space left" \
 	python3 -c 'import os; os.write(os.open("/dev/kbroker/big/0", os.O_WRONLY), b"x" * 65000)'
+check "the kernel log has a warning" \
+	comes_true 60 bash -c 'dmesg | grep -q "rejecting writes: no space left"'
 n=${written% *}
 diag "$n lines of 64 KiB were taken"
 check "the disk really was filled" test "$n" -gt 200
