@@ -170,11 +170,29 @@ static void spell_choices(const char *args, int argc, char **argv)
 	}
 }
 
+static char *via_words(const char *program)
+{
+	const char *data = kb_opt_get("data"), *port = kb_opt_get("port");
+
+	if (data)
+		return kb_asprintf(strchr(data, ' ') ? "%s --data \"%s\"" : "%s --data %s", program,
+				   data);
+	return kb_asprintf("%s%s%s", program, port ? " --port " : "", port ?: "");
+}
+
 static int run_command(int argc, char **argv)
 {
+	/* As with "logs", the options that choose the broker may follow "report". */
+	bool chooses_broker = inside && kb.object->cmds == kb_cmds_report;
+	static struct kb_cmd report;
 	int min, max, ret, n;
 	char **words;
 
+	if (chooses_broker) {
+		report = *kb.cmd;
+		report.opts = kb_serve_exec_opts;
+		kb.cmd = &report;
+	}
 	kb_args_count(kb.cmd->args, &min, &max);
 	ret = kb_opts_parse(argc, argv, kb.cmd->opts, kb.cmd->runs_other ? min ?: 1 : 0,
 			    &words, &n);
@@ -193,6 +211,8 @@ static int run_command(int argc, char **argv)
 			       kb.cmd->args ? kb.cmd->args : "none");
 	if (ret != KB_OK)
 		goto out;
+	if (chooses_broker)
+		kb.via = via_words(kb_program());
 	spell_choices(kb.cmd->args, n, words);
 	if (inside && kb.object->cmds != kb_cmds_help && kb.object->cmds != kb_cmds_completion)
 		ret = kb_serve_inside(inside, n, words);
@@ -212,16 +232,6 @@ static bool wants_json(int argc, char **argv)
 		if (!strcmp(argv[i], "--json") || !strcmp(argv[i], "-J"))
 			return true;
 	return false;
-}
-
-static char *via_words(void)
-{
-	const char *data = kb_opt_get("data"), *port = kb_opt_get("port");
-
-	if (data)
-		return kb_asprintf(strchr(data, ' ') ? "kbroker%sserve --data \"%s\"" :
-				   "kbroker%sserve --data %s", kb_joint(), data);
-	return kb_asprintf("kbroker%sserve%s%s", kb_joint(), port ? " --port " : "", port ?: "");
 }
 
 /*
@@ -251,7 +261,7 @@ static int find_serve_command(int *n, char **words)
 		return KB_USAGE;
 	free(rest);
 	kb.cmd = kb_cmd_find(kb.object, "exec");
-	kb.via = via_words();
+	kb.via = via_words(kb.is_serve ? "kbroker-serve" : "kbroker serve");
 	kb.is_serve = false;
 	kb.cmd = NULL;
 	kb.object = kb_object_find(word);

@@ -8,9 +8,10 @@ import signal
 import stat
 from pathlib import Path
 
-from serve_lib import (AS_USER, HOME, PATIENCE, TOP, Broker, call, directory, ends, run, spawn,
-                       write)
+from serve_lib import (AS_USER, HOME, PATIENCE, TOP, Broker, call, directory, ends, run,
+                       signal_all, spawn, write)
 from tap import equal, say
+from waits import wait_for
 
 PAGE = (TOP / "Documentation/operate/troubleshooting.rst").read_text()
 COLUMN = re.findall(r"^(\S.*?) +``[^`]+`` +``kbroker-serve ([^`]+)``$", PAGE, re.M)
@@ -106,6 +107,14 @@ def rotation():
     equal("--json prints an object for each line",
           [json.loads(line) for line in call("logs", "-d", "data", "--json")[1].splitlines()],
           [{"message": text} for text in ("middle file", "new ?[2Jfile", "half a line")])
+    equal("--lines prints the end, across files",
+          [call("logs", "-d", "data", "-n", count)[1] for count in (0, 1, 9)],
+          ["", "half a line\n", "middle file\nnew ?[2Jfile\nhalf a line\n"])
+    follower = Follower("logs", "-d", "data", "--lines=1", "-f")
+    follower.shows("--follow begins there", r"\Ahalf a line\n")
+    with open("data/kernel.log", "a") as file:
+        file.write("more\n")
+    follower.shows("and continues", r"\Ahalf a line\nmore\n")
     os.unlink("data/kernel.log")
     os.symlink("/etc/passwd", "data/kernel.log")
     ends("a link in place of the log is refused", call("logs", "-d", "data"), 1, "regular file")
@@ -176,6 +185,56 @@ def hints():
          "'kbroker-serve logs'")
 
 
+def hung():
+    with Broker("-d", "hung"):
+        slow = spawn("exec", "-d", "hung", "sh", "-c", "echo started; cat")
+        slow.stdout.readline()
+        signal_all(signal.SIGSTOP)
+        slow.send_signal(signal.SIGCONT)
+        waiting = {"for it": spawn("-d", "hung", "topic", "list"),
+                   "for its status": spawn("report", "-d", "hung", "hung.txt")}
+        for what, process in waiting.items():
+            ready = select.select([process.stderr], [], [], PATIENCE)[0]
+            line = process.stderr.readline() if ready else ""
+            say(re.search(f"not answered.*waiting {what}", line), f"a command waits {what}", line)
+        signal_all(signal.SIGCONT)
+        equal("both succeed when the broker continues",
+              [process.wait(PATIENCE) for process in waiting.values()], [0, 0])
+        equal("a slow command gets no remark", slow.communicate("", PATIENCE), ("", ""))
+
+
+def node_down():
+    def served(*words):
+        return call("-d", "three", *words)
+
+    def advice():
+        status = json.loads(served("--broker", "kbroker2", "cluster", "status", "-J")[1])
+        return {each["command"] for each in status["attention"]}
+
+    start = "kbroker-serve --data three node start 1"
+    with Broker("-d", "three", "-n", 3, "-t", "orders"):
+        ends("--lines limits each daemon's log", served("logs", "--daemon", "-n", 1), 0,
+             r"\A(==> .* <==\n.+\n\n?){3}\Z")
+        follower = Follower("logs", "-d", "three", "--daemon", "-f")
+        follower.shows("the daemons' logs can be followed", "daemon3/log")
+        served("node", "crash", 1)
+        ends("a node that is down names its start", served("cluster", "status"), 1, f"'{start}'")
+        say(start in (found := advice()) and "cluster start" not in str(found),
+            "and so do the other nodes", found)
+        ends("the report describes a node that is up", call("report", "--data", "three", "-"), 0,
+             r"(?s)# kbroker topic list\n[^#]*\norders\t.*describes node 2")
+        served("cluster", "start")
+        say(wait_for(lambda: any(each.endswith(f"&& {start}") for each in advice()), 60),
+            "a node without its listener is to be restarted", advice())
+    errors = follower.process.communicate(timeout=PATIENCE)[1].decode()
+    say(re.search("broker (is stopping|has stopped)", errors), "the follower says why it ends",
+        errors)
+    os.truncate("three/disk", 1 << 20)
+    ends("a short disk may be half a copy", call("-d", "three"), 1, "end is missing\n.*repeat the")
+    os.unlink("three/nodes")
+    ends("and so may a disk alone", call("-d", "three"), 1, "'nodes' is missing.*\n.*repeat the")
+
+
 def offered(line):
     script = ('source <(kbroker-serve completion bash) && complete -p kbroker-serve >/dev/null && '
               'COMP_WORDS=(kbroker-serve "$@") COMP_CWORD=$# && _kbroker 2>/dev/null; '
@@ -188,10 +247,12 @@ def completion():
     for line, words in (("lo", "logs log"), ("--temp", "--temporary"), ("logs --f", "--follow"),
                         ("--data some", "some-directory"), ("--metrics t", "token"),
                         ("--port 9093 topic des", "describe"), ("topic list --del", "--deleted"),
+                        ("node ", "stop crash cut start leader"), ("cluster ini", ""),
+                        ("cluster j", ""), ("cluster stat", "status"), ("report --da", "--data"),
                         ("--temporary -- kbroker-se", "kbroker-serve"), ("consume ord", "")):
         equal(f"completion of '{line}'", offered(line), words.split())
     with Broker("-d", "completed", "-p", 9000, "-t", "orders:2"):
         equal("it offers the chosen broker's topics", offered("-p 9000 consume ord"), ["orders"])
 
 
-run(page, rotation, temporary, report, hints, completion)
+run(page, rotation, temporary, report, hints, hung, node_down, completion)

@@ -25,12 +25,13 @@
 #define STATUS_WAIT_MS	20000
 /* An emulated cluster takes longer than that to start. */
 #define QEMU_WAIT_MS	120000
+#define NOTICE_SECONDS	5
 
 enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
 
 static int signal_pipe[2] = { -1, -1 };
 static struct termios saved_modes;
-static bool has_terminal, is_raw, passes_input, follows_output;
+static bool has_terminal, is_raw, passes_input, follows_output, has_signalled;
 
 static void restore_terminal(void)
 {
@@ -74,6 +75,12 @@ static void send_window(int fd)
 	ks_send(fd, KS_WINDOW, &size, sizeof(size));
 }
 
+static void send_signal(int fd, char number)
+{
+	has_signalled = true;
+	ks_send(fd, KS_SIGNAL, &number, 1);
+}
+
 static void pass_signal(int fd)
 {
 	char number;
@@ -83,7 +90,7 @@ static void pass_signal(int fd)
 	if (number == SIGWINCH)
 		send_window(fd);
 	else
-		ks_send(fd, KS_SIGNAL, &number, 1);
+		send_signal(fd, number);
 }
 
 /* An input that fails must not look complete to the command. */
@@ -153,12 +160,30 @@ static int conclude(int status, int failed)
 	return status < 0 ? failed : status;
 }
 
+/*
+ * The guest acknowledges each request immediately, so a slow command causes no remark.
+ * Returns false if the first frame has not arrived within @timeout_ms.
+ */
+static bool await_guest(int fd, const char *what, int timeout_ms)
+{
+	struct pollfd broker = { fd, POLLIN };
+	int notice_ms = NOTICE_SECONDS * 1000;
+
+	if (!what || (timeout_ms >= 0 && timeout_ms <= notice_ms) || poll(&broker, 1, notice_ms))
+		return true;
+	kb_remark("the broker has not answered in %d seconds, and may be starting or hung; "
+		  "still waiting for %s", NOTICE_SECONDS, what);
+	return timeout_ms < 0 || poll(&broker, 1, timeout_ms - notice_ms);
+}
+
 /* Returns the command's status, or @failed (reported). */
 static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
 {
 	int status = ks_send(fd, request->kind, request->body, request->len) ? GOES_ON : LOST;
 	bool wants_input = false;
 
+	if (status == GOES_ON && !await_guest(fd, "it", timeout_ms))
+		status = SILENT;
 	while (status == GOES_ON) {
 		struct pollfd fds[] = {
 			{ fd, POLLIN }, { wants_input ? STDIN_FILENO : -1, POLLIN },
@@ -181,7 +206,7 @@ static int converse(int fd, const struct ks_frame *request, int timeout_ms, int 
 		/* The command learns of it by the signal, and ends in good order. */
 		if (fds[3].revents && signal_pipe[0] >= 0) {
 			follows_output = false;
-			ks_send(fd, KS_SIGNAL, &(char){ SIGTERM }, 1);
+			send_signal(fd, SIGTERM);
 		}
 	}
 	restore_terminal();
@@ -278,7 +303,7 @@ static void use_terminal(int fd, const struct ks_command *command)
 int ks_client_run(struct ks_command *command)
 {
 	struct ks_frame request = { KS_EXEC };
-	int fd = connect_to_broker();
+	int fd = connect_to_broker(), status;
 
 	if (fd < 0)
 		return command->failed;
@@ -292,10 +317,13 @@ int ks_client_run(struct ks_command *command)
 		ks_send(fd, KS_FILE, command->settings.body, command->settings.len);
 	use_terminal(fd, command);
 	follows_output = command->follows_output;
-	return converse(fd, &request, -1, command->failed);
+	status = converse(fd, &request, -1, command->failed);
+	if (command->follows_output && status == 128 + SIGTERM && !has_signalled)
+		kb_remark("the output has ended, because the broker is stopping");
+	return status;
 }
 
-int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text)
+int ks_client_await(const struct ks_frame *request, const char *what, int timeout_ms, char **text)
 {
 	struct pollfd broker = { connect_to_broker(), POLLIN };
 	struct ks_frame frame;
@@ -306,6 +334,8 @@ int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **tex
 	if (broker.fd < 0)
 		return -1;
 	ks_send(broker.fd, request->kind, request->body, request->len);
+	if (!await_guest(broker.fd, what, timeout_ms))
+		status = SILENT;
 	while (status == GOES_ON) {
 		if (!poll(&broker, 1, timeout_ms)) {
 			status = SILENT;
@@ -325,6 +355,11 @@ int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **tex
 	return conclude(status, -1);
 }
 
+int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text)
+{
+	return ks_client_await(request, NULL, timeout_ms, text);
+}
+
 /* Returns the program's status and *@text with its output, or -1 (reported). */
 static int capture(const char *program, const char *path, char **text)
 {
@@ -334,7 +369,7 @@ static int capture(const char *program, const char *path, char **text)
 	ks_word(&request, "/");
 	ks_word(&request, "%s", program);
 	ks_word(&request, "%s", path);
-	status = ks_client_collect(&request, -1, text);
+	status = ks_client_await(&request, "it", -1, text);
 	free(request.body);
 	return status;
 }

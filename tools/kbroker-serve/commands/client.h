@@ -44,6 +44,8 @@ int ks_client_finds(const char *path);
  * Return: the exit status, or -1 (reported).
  */
 int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text);
+/** ks_client_await() - the same, but a remark names @what if the guest is silent for seconds */
+int ks_client_await(const struct ks_frame *request, const char *what, int timeout_ms, char **text);
 /** ks_ask() - send @request, print the answer, and return its exit status; -1 is no time limit */
 int ks_ask(const struct ks_frame *request, int timeout_ms);
 

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,20 +143,20 @@ static int print_new(struct reader *r)
 	return ret ?: print_rest(r, r->follows);
 }
 
-char *ks_logs_read(const char *dir, int lines)
+/* Returns the last @lines of what print_new() would print, to be freed; or NULL (reported). */
+static char *read_last(struct reader *r, int lines)
 {
-	struct reader r = { dir };
+	FILE *out = r->out;
 	char *text, *start;
 	size_t len;
 	int ret;
 
-	r.out = open_memstream(&text, &len);
-	if (!r.out)
+	r->out = open_memstream(&text, &len);
+	if (!r->out)
 		abort();
-	ret = print_new(&r);
-	fclose(r.out);
-	if (r.file)
-		fclose(r.file);
+	ret = print_new(r);
+	fclose(r->out);
+	r->out = out;
 	if (ret != KB_OK) {
 		free(text);
 		return NULL;
@@ -163,6 +164,27 @@ char *ks_logs_read(const char *dir, int lines)
 	for (start = text + len; start > text && (start[-1] != '\n' || lines--); start--)
 		;
 	return memmove(text, start, strlen(start) + 1);
+}
+
+char *ks_logs_read(const char *dir, int lines)
+{
+	struct reader r = { dir };
+	char *text = read_last(&r, lines);
+
+	if (r.file)
+		fclose(r.file);
+	return text;
+}
+
+static int print_last(struct reader *r, int lines)
+{
+	char *text = read_last(r, lines);
+
+	if (!text)
+		return KB_REFUSED;
+	fputs(text, r->out);
+	free(text);
+	return kb_out_check();
 }
 
 static int follow(struct reader *r)
@@ -184,7 +206,7 @@ static int follow(struct reader *r)
 }
 
 /* The daemons log to the disk, which only the guest can read. */
-static int print_daemons(const char *dir)
+static int print_daemons(const char *dir, int lines)
 {
 	static char script[] =
 		"cd /var/lib/kbroker && ls daemon*/log >/dev/null 2>&1 || {\n"
@@ -194,9 +216,11 @@ static int print_daemons(const char *dir)
 		"}\n"
 		"shopt -s nullglob\n"
 		"for log in daemon*/log; do files+=(\"$log\".[1] \"$log\"); done\n"
-		"exec tail -v -n +1 \"$@\" \"${files[@]}\"";
+		"exec tail -v \"$@\" \"${files[@]}\"";
 	bool follows = kb_opt_has("follow");
-	char **argv = (char *[]){ "bash", "-c", script, "logs", follows ? "-f" : NULL, NULL };
+	char *count = lines < 0 ? "-n+1" : kb_asprintf("-n%d", lines);
+	char *option = follows ? "-f" : NULL;
+	char **argv = (char *[]){ "bash", "-c", script, "logs", count, option, NULL };
 	struct ks_command command = { argv, .follows_output = follows, .failed = KB_REFUSED };
 
 	if (!ks_search_is_running(dir))
@@ -208,8 +232,11 @@ static int print_daemons(const char *dir)
 
 int kb_serve_logs(int argc, char **argv)
 {
-	struct reader r = { .out = stdout, .json = kb.json };
+	struct reader r = { .out = stdout, .json = kb.json, .follows = kb_opt_has("follow") };
+	int64_t lines = -1;
 
+	if (kb_opt_has("lines") && kb_opt_s64("lines", 0, INT_MAX, &lines))
+		return KB_USAGE;
 	if (kb_opt_has("temporary") && (kb_opt_has("data") || kb_opt_has("port")))
 		return kb_usage("--temporary cannot be used with --data or --port");
 	if (kb_opt_has("daemon") && kb.json)
@@ -218,6 +245,8 @@ int kb_serve_logs(int argc, char **argv)
 	if (!r.dir)
 		return KB_REFUSED;
 	if (kb_opt_has("daemon"))
-		return print_daemons(r.dir);
-	return kb_opt_has("follow") ? follow(&r) : print_new(&r) ?: kb_out_check();
+		return print_daemons(r.dir, lines);
+	if (lines >= 0)
+		return print_last(&r, lines) ?: r.follows ? follow(&r) : KB_OK;
+	return r.follows ? follow(&r) : print_new(&r) ?: kb_out_check();
 }

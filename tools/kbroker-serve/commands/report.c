@@ -50,13 +50,15 @@ static struct parts {
 	char *log;
 } parts;
 
-static char *ask(const struct ks_frame *request, int timeout_ms, bool *failed)
+static char *ask(const struct ks_frame *request, const char *part, int timeout_ms, bool *failed)
 {
+	char *what = kb_asprintf("%s, for up to %d seconds in all", part, timeout_ms / 1000);
 	char *text;
 	int status;
 
 	kb_errors_mute(true);
-	status = ks_client_collect(request, timeout_ms, &text);
+	status = ks_client_await(request, what, timeout_ms, &text);
+	free(what);
 	kb_errors_mute(false);
 	*failed = status;
 	if (status < 0)
@@ -96,11 +98,28 @@ static void read_status(void)
 	bool failed;
 
 	ks_word(&request, "status-json");
-	parts.status = ask(&request, STATUS_MS, &failed);
+	parts.status = ask(&request, "its status", STATUS_MS, &failed);
+	if (failed)
+		kb_warn_hint(kb_asprintf("'%s status' shows the reason", kb.via),
+			     "the broker did not report its status, so the report may lack parts");
 	token = strstr(parts.status, "/#");
 	end = token ? strchrnul(token, '"') : NULL;
 	if (token)
 		memmove(token + 1, end, strlen(end) + 1);
+}
+
+/* The status lists the nodes that "node" has taken down, unless all are down. */
+static void choose_node(struct ks_frame *request)
+{
+	int node = 1;
+
+	while (strstr(parts.status, kb_asprintf("{\"node\":%d,\"state\":", node)))
+		node++;
+	if (node == 1)
+		return;
+	kb_remark("node 1 is down, so the report describes node %d", node);
+	ks_word(request, "--netns=" KB_BROKER_DEFAULT "%d", node);
+	ks_word(request, "--broker=" KB_BROKER_DEFAULT "%d", node);
 }
 
 /* A broker of version 0.6.0 or earlier, which may still run after an upgrade, creates a file "-". */
@@ -118,8 +137,10 @@ static void read_inside(void)
 		ks_word(&request, "--netns=%s", kb.netns);
 	if (kb.broker)
 		ks_word(&request, "--broker=%s", kb.broker);
+	else if (!kb.netns)
+		choose_node(&request);
 	ks_word(&request, "report");
-	parts.inside = ask(&request, SILENCE_MS, &failed);
+	parts.inside = ask(&request, "its topics and clients", SILENCE_MS, &failed);
 	if (failed)
 		kb_warn_hint("send it anyway; it has the log and the host's state",
 			     "the report is incomplete, because the broker did not answer fully");

@@ -94,7 +94,8 @@ int ks_directory_choose(struct ks_plan *plan)
 		return KB_OK;
 	plan->nodes = stored_nodes(plan->data);
 	if (!plan->nodes)
-		return kb_fail(EINVAL, "if the disk is kbroker's, write its number of nodes there",
+		return kb_fail(EINVAL, "if this directory is a copy, repeat the copy; "
+			       "or, if the disk is kbroker's, write its number of nodes there",
 			       "%s has a disk, but its file 'nodes' is missing or unreadable",
 			       plan->data);
 	if (asked && asked != plan->nodes)

@@ -59,6 +59,12 @@ static int damaged(const struct ks_disk *disk, const char *how)
 	return kb_fail(EUCLEAN, DAMAGE_HINT, "%s/disk is corrupt: %s", disk->plan->data, how);
 }
 
+static int truncated(const struct ks_disk *disk)
+{
+	return kb_fail(EUCLEAN, "if it is a copy, repeat the copy; otherwise " DAMAGE_HINT,
+		       "%s/disk is corrupt: its end is missing", disk->plan->data);
+}
+
 static int resize(struct ks_disk *disk, int64_t size)
 {
 	disk->size = size;
@@ -188,7 +194,7 @@ static int check(struct ks_disk *disk)
 	inside = super.blocks * block;
 	ks_control_set("root-blocks", "%" PRIu32, super.root_blocks);
 	if (disk->size < inside)
-		return repair ? resize(disk, inside) : damaged(disk, "its end is missing");
+		return repair ? resize(disk, inside) : truncated(disk);
 	if (super.state & STATE_ERRORS && !repair)
 		return damaged(disk, "its file system has errors");
 	if (grow(disk))

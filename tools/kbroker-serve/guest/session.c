@@ -264,8 +264,8 @@ void session_serve(int client)
 		fork_with_pipes(&s);
 	if (!s.pid)
 		answer(&frame, s.terminal);
-	if (frame.kind == KS_EXEC)
-		ks_send(client, KS_MORE, NULL, 0);
+	/* This first frame tells the client that the guest is alive. */
+	ks_send(client, frame.kind == KS_EXEC ? KS_MORE : KS_OUTPUT, NULL, 0);
 	has_ended = relay(&s);
 	remove_settings(&s);
 	if (!has_ended) {

@@ -190,12 +190,18 @@ static bool runs_inside(const struct kb_object *obj)
 	return obj && strcmp(obj->name, "serve") && strcmp(obj->name, "web");
 }
 
+/* kbroker-serve forms its cluster and replaces its module itself. */
+static bool is_left_to_serve(const struct kb_cmd *cmd)
+{
+	return cmd->refused & (KB_SERVED_ANY | KB_SERVED_MEMBER);
+}
+
 static void offer_after_serve(const char *prefix)
 {
 	for (const struct kb_cmd *cmd = kb_cmds_serve + 1; cmd->run; cmd++)
 		offer(cmd->name, prefix);
 	for (const struct kb_object *obj = kb_objects; obj->name; obj++)
-		if (runs_inside(obj))
+		if (runs_inside(obj) && (obj->cmds->name || !is_left_to_serve(obj->cmds)))
 			offer(obj->name, prefix);
 }
 
@@ -252,6 +258,8 @@ static int cmd_words(int argc, char **argv)
 	} else if (cur[0] == '-') {
 		if (cmd)
 			offer_opts(cmd->opts, cur);
+		if (inside >= 0 && cmd == kb_cmds_report)
+			offer_opts(kb_serve_exec_opts, cur);
 		offer_opts(kb_global_opts, cur);
 	} else if (!obj) {
 		for (obj = kb_objects; obj->name; obj++)
@@ -260,7 +268,10 @@ static int cmd_words(int argc, char **argv)
 		offer_after_serve(cur);
 	} else if (!cmd) {
 		for (cmd = obj->cmds; cmd->run; cmd++)
-			offer(cmd->name, cur);
+			if (inside < 0 || !is_left_to_serve(cmd))
+				offer(cmd->name, cur);
+	} else if (cmd == kb_cmd_find(kb_object_find("serve"), "node") && !words) {
+		offer_choices("stop|crash|cut|start|leader", cur);
 	} else {
 		for (i = 1; !cmd->name && !words && cmd[i].run; i++)
 			offer(cmd[i].name, cur);

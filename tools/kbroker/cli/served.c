@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The commands that kbroker-serve refuses; see served.h. */
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 /* The guest sets this variable for the commands with which it forms its own cluster. */
 #define BY_LAUNCHER	"KBROKER_SERVE_LAUNCHER"
 #define QUOTED		"'kbroker "
+#define START		"cluster start"
 
 static const struct refusal {
 	enum kb_served where;
@@ -46,6 +48,24 @@ static const struct refusal own_epoch = {
 bool kb_is_served(void)
 {
 	return !access(KB_GUEST_MARK, F_OK);
+}
+
+static bool has_nodes(void)
+{
+	return !access(KB_GUEST_MARK "." KB_BROKER_DEFAULT "2", F_OK);
+}
+
+/* With --nodes, the brokers are named kbroker, kbroker2 and so on. */
+static int own_node(void)
+{
+	int node;
+
+	return kb.broker && sscanf(kb.broker, KB_BROKER_DEFAULT "%d", &node) == 1 ? node : 1;
+}
+
+static const char *launcher(void)
+{
+	return kb.via ?: "kbroker-serve";
 }
 
 /* Returns the enum kb_served that apply. The guest has a file with one word for each node. */
@@ -122,8 +142,14 @@ static char *clause_start(char *text, char *at)
 const char *kb_served_trim(char *text)
 {
 	const struct refusal *refusal;
+	static __thread char start[PATH_MAX];
 	char *at = text, *end;
 
+	if (!strncmp(text, QUOTED START "'", strlen(QUOTED START "'")) && has_nodes()) {
+		snprintf(start, sizeof(start), "'%s node start %d' starts this node", launcher(),
+			 own_node());
+		return start;
+	}
 	while ((at = strstr(at, QUOTED))) {
 		at += strlen(QUOTED);
 		refusal = refusal_of(command_in(at));
@@ -140,6 +166,20 @@ const char *kb_served_trim(char *text)
 	return NULL;
 }
 
+char *kb_served_node_command(const char *command, int node)
+{
+	if (!command || !has_nodes())
+		return NULL;
+	if (node < 1)
+		node = own_node();
+	if (strstr(command, " " START))
+		return kb_asprintf("%s node start %d", launcher(), node);
+	if (strstr(command, " listener add "))
+		return kb_asprintf("%s node stop %d && %s node start %d", launcher(), node,
+				   launcher(), node);
+	return NULL;
+}
+
 char *kb_served_command(char *command)
 {
 	static const struct {
@@ -151,6 +191,7 @@ char *kb_served_command(char *command)
 		{ "journalctl -e -u kbroker-tier", "tier list" },
 		{ "journalctl", "logs" },
 		{ "systemctl start kbroker-backup", "backup --help" },
+		{ "kbroker listener add ", "status" },
 		{ "timedatectl", "exec date" },
 		{ "df ", "exec df -h /var/lib/kbroker" },
 	};
@@ -161,7 +202,7 @@ char *kb_served_command(char *command)
 		if (!kb_is_served())
 			break;
 		free(command);
-		return kb_asprintf("%s %s", kb.via ?: "kbroker-serve", others[i].instead);
+		return kb_asprintf("%s %s", launcher(), others[i].instead);
 	}
 	return command;
 }

@@ -19,6 +19,17 @@ bool kb_is_served(void);
  */
 char *kb_served_command(char *command);
 
+/**
+ * kb_served_node_command() - adapt the command of a finding to a cluster of --nodes
+ * @command: the command, or NULL
+ * @node: the node that it concerns, or -1 for this one
+ *
+ * Only "node start" gives a broker the listeners that the host can reach.
+ *
+ * Return: a new command for the host, if @command starts a node or adds a listener; or NULL.
+ */
+char *kb_served_node_command(const char *command, int node);
+
 /** kb_served_check() - refuse kb.cmd if it is marked for this broker; KB_OK or KB_REFUSED */
 int kb_served_check(void);
 

@@ -10,13 +10,18 @@
 
 void kb_notices_put(struct kb_notices *all, const struct kb_notice *notice)
 {
+	char *for_host = kb_served_node_command(notice->command, notice->node);
 	size_t at = all->count++;
 
 	all->list = kb_realloc(all->list, all->count * sizeof(*all->list));
 	for (; at && all->list[at - 1].level < notice->level; at--)
 		all->list[at] = all->list[at - 1];
 	all->list[at] = *notice;
-	all->list[at].command = kb_served_command(notice->command);
+	if (for_host) {
+		free(notice->command);
+		all->list[at].on_node = false;
+	}
+	all->list[at].command = for_host ?: kb_served_command(notice->command);
 }
 
 bool kb_notice_is(const struct kb_notice *notice, const char *kind)

@@ -78,6 +78,7 @@ static const struct kb_opt which_opts[] = { OPT_DATA, OPT_PORT, { 0 } };
 
 static const struct kb_opt logs_opts[] = {
 	{ "follow", 'f', NULL, "keep printing new messages, also across restarts" },
+	{ "lines", 'n', "N", "print only the last N lines" },
 	{ "daemon", 0, NULL, "print the logs of the cluster's daemons instead" },
 	OPT_DATA,
 	OPT_PORT,
