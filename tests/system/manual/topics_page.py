@@ -31,8 +31,8 @@ def main():
             say(good, line, output)
         if title in AFTER:
             topic, wanted = AFTER.pop(title)
-            comes_true(lambda: records(topic) == wanted)
-            equal(f"the records after '{title}'", records(topic), wanted)
+            say(comes_true(lambda: records(topic) == wanted), f"the records after '{title}'",
+                f"wanted {wanted}, got {records(topic)}")
     equal("all sections were found", AFTER, {})
 
 
