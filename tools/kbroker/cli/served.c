@@ -141,8 +141,8 @@ static char *clause_start(char *text, char *at)
 
 const char *kb_served_trim(char *text)
 {
-	const struct refusal *refusal;
 	static __thread char start[PATH_MAX];
+	const struct refusal *refusal;
 	char *at = text, *end;
 
 	if (!strncmp(text, QUOTED START "'", strlen(QUOTED START "'")) && has_nodes()) {
