@@ -178,7 +178,7 @@ void kb_outlook_print_healing(const struct kb_outlook *outlook)
 	size_t pos = 0;
 	char span[24];
 
-	printf("healing is %s a node is replaced after it is unreachable for %s\n",
+	printf("healing is %s a node is replaced after %s of silence\n",
 	       outlook->heal ? "on:" : "off; with 'kbroker cluster heal on'", rough_span(outlook->after_ms, span));
 	while (kb_outlook_next(outlook, &pos, KBD_A_NODE, node, KBD_NODE_END))
 		print_node(node);
