@@ -77,7 +77,7 @@ def output(name):
         b'{"key":', b'{"total":1}', b'{"key":"b","payload":null}')
     ends("output that is invalid or refused is traced to its input",
          drain(name, "DEAD --output-format json", "cat"), 0, "without a key", "old timestamp",
-         "line 1 of the command's output", 'has no "total"')
+         "line 1 of the command's output", 'cannot have "total"')
     equal("and the rest is stored", (values("output.out"), len(values("output.dead"))),
           ([b"1", None], 4))
 

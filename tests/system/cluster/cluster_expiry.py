@@ -73,7 +73,7 @@ def dates(one):
 
     rows = shown(one)
     equal("cluster tls has the earliest end of each chain",
-          [(days(row), "authority 'CN=ca'" in row.get("message", "")) for row in rows.values()],
+          [(days(row), "CA 'CN=ca'" in row.get("message", "")) for row in rows.values()],
           [(200, True), (200, True), (100, False)])
     say(comes_true(lambda: days(json.loads(one.run("listener", "list", "--json"))[0]) == 200) and
         "authority 'CN=ca'" in one.run("listener", "list"), "so has listener list")
@@ -102,7 +102,7 @@ def authority_expires(nodes):
     let_pass(79)
     finds(one, "each node announces the authority's end", "expiring .: The authority 'CN=ca'", 3)
     let_pass(21)
-    finds(one, "which is then a problem", "problems certificate_expired .: The CA", 3)
+    finds(one, "which is then a problem", "problems certificate_expired .: The authority", 3)
     say(refused(one, "depends on the CA 'CN=ca', which expired", "tls"),
         "the node's own certificate is not blamed")
     tls_lib.authority("ca", days=3650)
