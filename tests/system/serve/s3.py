@@ -135,9 +135,11 @@ def ways(broker, slirp, plain, secure):
 def through(slirp):
     top = WORK / f"s3-{slirp}"
     (top / "bucket").mkdir(parents=True)
+    # The second server must see what the first one writes. With a time of 0, rclone's timers
+    # for the cache fire without a pause, and can block its requests for minutes.
     with Server(str(top)) as plain, \
             Server(str(top), "--cert", "cert.pem", "--key", "key.pem",
-                   "--dir-cache-time", "0") as secure:
+                   "--dir-cache-time", "100ms") as secure:
         shutil.chown(write_config("s3.conf", f"http://localhost:{plain.port}"), UID)
         with Broker("-d", top.name, "--no-web", "--remote-storage", TIER, "--s3-config", "s3.conf",
                     "--config", "log.retention.check.interval.ms=100",
