@@ -75,7 +75,7 @@ def keeper():
     kill("kbrokerd-keeper")
     say(notes_promises("alone"), "the helpers outlive their keeper")
     kill("kbrokerd-names")
-    say(comes_true(lambda: not pids("kbrokerd.*")) and "because kbrokerd-names has ended" in log(),
+    say(comes_true(lambda: not pids("kbrokerd.*")) and "because kbrokerd-names has exited" in log(),
         "the daemon stops if a helper cannot return", log())
     kbroker("cluster", "start")
     say(notes_promises("anew"), "its next start has helpers again", log())
