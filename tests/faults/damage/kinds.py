@@ -135,6 +135,7 @@ DAEMON = [
     Kind("tls-node", r"daemon/tls-node\.pem"),
     Kind("tls-ca", r"daemon/tls-ca\.pem"),
     Kind("joined", "daemon/joined"),
+    Kind("generation", "daemon/generation"),
     Kind("reserve", "daemon/reserve"),
     Kind("socket", "daemon/socket"),
     Kind("log", "daemon/log"),
