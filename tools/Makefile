@@ -289,10 +289,14 @@ $(BUILD)/completion/kbroker: $(TOP)/tools/completion/kbroker.bash
 	@mkdir -p $(dir $@)
 	@cp $< $@
 
+# Without this first line, man need not run tbl, and would then lose the page's tables.
+FOR_TBL	:= sed -i "1i '\\\\\" t"
+
 $(BUILD)/man/%: $(TOP)/tools/man/%.rst
 	@mkdir -p $(dir $@)
 	@echo "  MAN     $(notdir $@)"
 	@$(RST2MAN) --strict $< $@.tmp
+	@$(FOR_TBL) $@.tmp
 	@mv $@.tmp $@
 
 $(BUILD)/man/kbroker-configs.7: $(CONFIGS_SRC) $(TOP)/tools/configs/man-page.sed
@@ -300,6 +304,7 @@ $(BUILD)/man/kbroker-configs.7: $(CONFIGS_SRC) $(TOP)/tools/configs/man-page.sed
 	@echo "  MAN     $(notdir $@)"
 	@sed -E -z -f $(TOP)/tools/configs/man-page.sed $< > $(BUILD)/gen/$(notdir $@).rst
 	@$(RST2MAN) --strict $(BUILD)/gen/$(notdir $@).rst $@.tmp
+	@$(FOR_TBL) $@.tmp
 	@mv $@.tmp $@
 
 packages:
