@@ -32,6 +32,17 @@ def in_flight():
     return sum(one["in_flight"] for one in json.loads(kbroker("--json", "connection", "list")))
 
 
+def evicted():
+    """drop_caches can leave pages that were added recently, and fadvise() those that are in use."""
+    segment = f"{MOUNT}/dir/cold-0/{0:020}.log"
+    shell("sync")
+    with open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as out:
+        out.write("3")
+    with open(segment, "rb") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    return shell("fincore", "--noheadings", "--output", "PAGES", segment) == "0"
+
+
 def served(c, count):
     """Requests that need no disk, or one whose pages are there."""
     for _ in range(count):
@@ -52,9 +63,7 @@ def main():
         for _ in range(20):
             c.produce(name, 0, data)
     cold = [Connection() for _ in range(COLD)]
-    shell("sync")
-    with open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as out:
-        out.write("3")
+    say(comes_true(evicted), "the page cache has none of the records")
     # all of it in the cache, what the file system needs for it, too
     equal("a topic is read", c.fetch("hot", 0, 0)[2][61:161], data[61:161])
     shell("dmsetup", "suspend", "--nolockfs", "cold")
