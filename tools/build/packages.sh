@@ -47,7 +47,7 @@ packages_for()
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
 		    echo python3-pip python3-setuptools python3-wheel patch ;;
 	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client python3-yaml logrotate procps util-linux strace xfsprogs btrfs-progs ;;
-	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
+	disks)      echo dmsetup python3 util-linux util-linux-extra xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
 	docs)       echo python3-sphinx python3-yaml man-db ;;	# with docutils
