@@ -195,8 +195,10 @@ int kb_unmount_all(const char *broker)
 		if (umount2(found.target, UMOUNT_NOFOLLOW) &&
 		    (errno != EBUSY || umount2(found.target, MNT_DETACH | UMOUNT_NOFOLLOW))) {
 			err = errno;
-			return kb_fail(err, NULL, "cannot unmount %s: %s", found.target,
-				       strerror(err));
+			/* Another command that waited for the same stop may have been faster. */
+			if (kb_mounted(broker, found.target))
+				return kb_fail(err, NULL, "cannot unmount %s: %s", found.target,
+					       strerror(err));
 		}
 		/* An older version of this command, or mount(8), has not done so. */
 		kb_mount_guard(broker, found.target);
