@@ -87,7 +87,9 @@ def following():
     mirror.stop()
     there.run("topic", "alter", "far", "--delete-config", MAX)
     status, text = here.attempt("mirror", "promote", "far")
-    say(status == 0 and MAX not in here.run("topic", "describe", "far"), "a config that the source has deleted is deleted here", text)
+    described = here.run("topic", "describe", "far")
+    say(status == 0 and f"{GROUPS}=none" in described and f"{MAX}=" not in described,
+        "a config that the source has deleted is deleted here", text, described)
     equal("the promoted topic keeps its records", settled("far"), [0])
     commit("none", "far", 2)
     equal("until the local group has finished them", reaches("far", [2]), [2])
