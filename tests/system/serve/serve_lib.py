@@ -173,7 +173,10 @@ class Broker(Launcher):
         # Only the end of a long text is printed, so a complaint's start is passed separately.
         complaint = re.search(rf"({os.environ['KB_COMPLAINTS']})(.*\n){{0,25}}", messages)
         if failure or status or complaint:
-            say(False, "the broker stops cleanly, without a complaint of its kernel", status,
+            # A summary shows only the name, so that has the launcher's last error.
+            errors = re.findall(r'^\{"error".*|^kbroker .*', self.said(), re.MULTILINE)
+            say(False, "the broker stops cleanly, without a complaint of its kernel "
+                f"(status {status}: {' '.join(errors[-2:]):.300})",
                 self.said(), complaint[0] if complaint else "", messages)
 
 
