@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/served.h"
 #include "cluster/goal.h"
 
 #define POLL_MS		250
@@ -184,6 +185,8 @@ static int take_error(struct waiter *waiter, int err)
 	}
 	if (kb_mono_ms() - waiter->silent_ms < NO_ANSWER_MS)
 		return WAITING;
+	if (err < 0 && kb_is_served())
+		return give_up(waiter, ETIMEDOUT, "this node is down: start it");
 	return give_up(waiter, ETIMEDOUT, err < 0 ?
 		       "this node's daemon does not answer: 'kbroker cluster start' starts it" :
 		       "there is no controller: the moves continue once most daemons are running; " KB_HINT_RESCUE);

@@ -29,6 +29,7 @@
 #include <unistd.h>
 
 #include "broker/restart.h"
+#include "cli/served.h"
 #include "cluster/commands.h"
 #include "cluster/setup.h"
 #include "cluster/survey.h"
@@ -89,6 +90,16 @@ static void print_tls(const struct kb_setup *node)
 
 /* ---- the first survivor ---- */
 
+static int refuse_majority(const char *otherwise)
+{
+	const char *start = kb_is_served() ? "start them" : "run 'kbroker cluster start' on them";
+	char *hint = kb_asprintf("%s; %s", start, otherwise);
+
+	kb_fail(EBUSY, hint, "the cluster needs no rescue: the nodes that are left are a majority");
+	free(hint);
+	return KB_REFUSED;
+}
+
 static int check_survey(const struct kb_survey *survey)
 {
 	const struct kb_survey_node *working = kb_survey_find(survey, "working");
@@ -100,13 +111,9 @@ static int check_survey(const struct kb_survey *survey)
 			       "the cluster has a majority and needs no rescue: node %d reaches its controller",
 			       working->id);
 	if (kb_survey_has_majority(survey))
-		return kb_fail(EBUSY,
-			       "run 'kbroker cluster start' on them; if they elect no controller, see the logs of their daemons",
-			       "the cluster needs no rescue: the nodes that are left are a majority");
+		return refuse_majority("if they elect no controller, see the logs of their daemons");
 	if (kb_survey_names_majority(survey) && !kb_opt_has("force"))
-		return kb_fail(EBUSY,
-			       "run 'kbroker cluster start' on them; if too many of them have lost their daemon's log, add --force",
-			       "the cluster needs no rescue: the nodes that are left are a majority");
+		return refuse_majority("if too many have lost their daemon's log, add --force");
 	if (foreign && !kb_opt_has("survivors"))
 		return kb_fail(EEXIST,
 			       "if a rescue was started there, run the command that it printed; "
