@@ -71,6 +71,20 @@ def stop_leader(nodes):
                                      ("controller", hand_overs() != before)) if moved}
 
 
+def stop_late(node):
+    """Stalls the guest's plain "broker stop" until the one with --now has overtaken it."""
+    ends("the guest's command is wrapped", node.exec("bash", "-ec", r"""
+        own=$(command -v kbroker); cp "$own" /run/kbroker-real
+        cat >/run/wrapper <<END
+#!$BASH
+while [ "\$*" = "broker stop" ] && /run/kbroker-real broker describe &>/dev/null; do sleep 0.1; done
+exec -a kbroker /run/kbroker-real "\$@"
+END
+        chmod +x /run/wrapper; mount --bind /run/wrapper "$own"; kbroker broker describe"""), 0, "")
+    ends("a stop is clean even if its hand-over begins too late",
+         node.launcher.end(signal.SIGTERM), 0, "")
+
+
 def stop_with_delay(node, other):
     def answer():
         try:
@@ -151,6 +165,7 @@ def life():
     wait_until_whole(one)
     writer.goes_on()
     writer.check("all acknowledged records are there", one)
+    stop_late(one)
 
 
 run(refusals, life)

@@ -608,6 +608,7 @@ static bool ends_within(pid_t pid, int ms)
 void hosts_hand_over(void)
 {
 	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	bool has_stopped = false;
 	pid_t pid;
 
 	if (!is_active())
@@ -617,7 +618,8 @@ void hosts_hand_over(void)
 			    CONTROLLER_MS);
 	pid = spawn(KBROKER("broker", "stop"), STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO);
 	if (!ends_within(pid, LEADERS_MS))
-		run_captured(KBROKER("broker", "stop", "--now"), NULL);
-	if (wait_for(pid))
+		has_stopped = !run_captured(KBROKER("broker", "stop", "--now"), NULL);
+	/* The first command fails if the second one has overtaken it. */
+	if (wait_for(pid) && !has_stopped)
 		exit(1);
 }
