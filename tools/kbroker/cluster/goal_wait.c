@@ -173,6 +173,19 @@ static int give_up(struct waiter *waiter, int err, const char *why)
 	return KB_REFUSED;
 }
 
+static int miss_daemon(struct waiter *waiter)
+{
+	static const char start[] = "kbroker cluster start";
+	char *served = kb_served_node_command(start, -1);
+	char *why = kb_asprintf("this node's daemon does not answer: '%s' starts it",
+				served ?: start);
+	int ret = give_up(waiter, ETIMEDOUT, why);
+
+	free(why);
+	free(served);
+	return ret;
+}
+
 /* @err: from kb_outlook_try() */
 static int take_error(struct waiter *waiter, int err)
 {
@@ -185,10 +198,9 @@ static int take_error(struct waiter *waiter, int err)
 	}
 	if (kb_mono_ms() - waiter->silent_ms < NO_ANSWER_MS)
 		return WAITING;
-	if (err < 0 && kb_is_served())
-		return give_up(waiter, ETIMEDOUT, "this node is down: start it");
-	return give_up(waiter, ETIMEDOUT, err < 0 ?
-		       "this node's daemon does not answer: 'kbroker cluster start' starts it" :
+	if (err < 0)
+		return miss_daemon(waiter);
+	return give_up(waiter, ETIMEDOUT,
 		       "there is no controller: the moves continue once most daemons are running; " KB_HINT_RESCUE);
 }
 
