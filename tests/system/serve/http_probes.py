@@ -10,7 +10,7 @@ from pathlib import Path
 
 from serve_http import get
 from serve_lib import (HOME, PATIENCE, QEMU, Broker, Launcher, call, directory, ends, is_open,
-                       processes, run, write)
+                       proc_file, processes, run, write)
 from tap import equal, say
 from waits import wait_for
 
@@ -23,7 +23,7 @@ def both(host="127.0.0.1"):
 
 
 def children(launcher):
-    return {Path(f"/proc/{pid}/comm").read_text().strip(): pid
+    return {proc_file(pid, "comm").strip(): pid
             for pid, parent in processes().items() if parent == launcher.process.pid}
 
 

@@ -2,11 +2,11 @@
 """--metrics and the web page's token, and what a monitor sees of the nodes of --cluster."""
 import re
 import signal
-from pathlib import Path
 
 from serve_hosts import NAMES, Node, new_token, set_name
 from serve_http import get
-from serve_lib import HOME, PATIENCE, Broker, Launcher, call, ends, is_open, processes, run, write
+from serve_lib import (HOME, PATIENCE, Broker, Launcher, call, ends, is_open, proc_file, processes,
+                       run, write)
 from tap import equal, say
 from waits import wait_for
 
@@ -41,7 +41,7 @@ def refusals():
 
 
 def is_visible():
-    return any(TOKEN.encode() in Path(f"/proc/{pid}/{name}").read_bytes()
+    return any(TOKEN in proc_file(pid, name)
                for pid in processes() for name in ("environ", "cmdline"))
 
 

@@ -95,6 +95,13 @@ def processes():
     return found
 
 
+def proc_file(pid, name):
+    """Returns a file of a process, which is empty if that has ended meanwhile."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return Path(f"/proc/{pid}/{name}").read_text(errors="replace")
+    return ""
+
+
 def signal_all(number):
     for pid in processes():
         with contextlib.suppress(ProcessLookupError):
@@ -125,7 +132,7 @@ class Launcher:
     def child(self, name):
         """Returns the process that runs the "kernel", the "network" or the "disk"."""
         def roles(pid):
-            own = Path(f"/proc/{pid}/comm").read_text().strip().removeprefix("kbroker-")
+            own = proc_file(pid, "comm").strip().removeprefix("kbroker-")
             if own in ("network", "disk", "probes"):
                 return {own}
             return {"kernel"} if QEMU else {"kernel", "disk"}

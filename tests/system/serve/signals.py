@@ -7,8 +7,8 @@ import signal
 from pathlib import Path
 
 from serve_clients import Ledger
-from serve_lib import (AS_USER, PATIENCE, QEMU, WORK, Broker, Launcher, call, ends, processes, run,
-                       signal_all, spawn, write)
+from serve_lib import (AS_USER, PATIENCE, QEMU, WORK, Broker, Launcher, call, ends, proc_file,
+                       processes, run, signal_all, spawn, write)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -20,7 +20,7 @@ def left_behind():
     """Names the processes that do not end, and kills them so that they fail only one check."""
     if comes_true(lambda: not processes(), PATIENCE):
         return []
-    names = [Path(f"/proc/{pid}/comm").read_text().strip() for pid in processes()]
+    names = [proc_file(pid, "comm").strip() for pid in processes()]
     signal_all(signal.SIGKILL)
     return names
 
