@@ -8,6 +8,7 @@ The member, its successor and the group's coordinator are at three different nod
 """
 import contextlib
 import errno
+import json
 import os
 import subprocess
 import time
@@ -55,6 +56,13 @@ class Case:
 
     def offsets(self):
         return stored((self.coordinator.address, PORT), self.name, self.partitions)
+
+    def has_owner(self):
+        """Whether the coordinator knows which member has the first partition"""
+        with contextlib.suppress(RuntimeError, IndexError):
+            group, = json.loads(self.coordinator.run("group", "describe", self.name, "--json"))
+            return bool(group["offsets"][0]["member"])
+        return False
 
     def wait_for_pending(self):
         wait_for(lambda: "unstable" in self.offsets(), pause=0.005)
@@ -230,6 +238,8 @@ def moved(nodes):
         case.coordinator = case.there
         wait_for(lambda: case.offsets() == [-1] and
                  leader_of([case.here], *partition) == case.there.id)
+        # X4 allows an abort until the member's broker has reported to the new coordinator.
+        wait_for(case.has_owner)
         equal("C10 a transaction outlasts a move of the coordinator", outcome(job.commit), 0)
         job.begin().copy(2)
         with slow(case.here):
