@@ -48,9 +48,12 @@ kb_options()
 # cache has it, and prints its directory. FLAGS are words for make.
 kb_build_kernel()
 {
-	local name=$1 source=$2 arch=$3 config=$4 flags=$5 key out dropped kmake
+	local name=$1 source=$2 arch=$3 config=$4 flags=$5 key out dropped kmake cross=''
 
-	key="$(cat "$source/.kbroker-version") $(printf '%s' "$config $flags" | sha256sum | cut -c1-16)"
+	[[ $arch != arm64 || $(kb_host_arch) = arm64 ]] || cross=$(kb_triplet arm64)-
+	# A module needs the compiler of its kernel, so a new compiler builds a new kernel.
+	key="$config $flags $("${cross}gcc" -dumpfullversion)"
+	key="$(cat "$source/.kbroker-version") $(printf '%s' "$key" | sha256sum | cut -c1-16)"
 	# one directory per set of options: clones with others don't rebuild each other's
 	out=$KB_CACHE/$name-$(printf '%s' "$key" | sha256sum | cut -c1-8)
 	mkdir -p "$out"
@@ -67,9 +70,7 @@ kb_build_kernel()
 		# This does not use ccache, which takes a seventh more time: every file reads the options, so
 		# that a build with others would find nothing in the cache.
 		kmake=(env KBUILD_BUILD_TIMESTAMP="Thu Jan  1 00:00:00 UTC 1970" KBUILD_BUILD_USER=kbroker KBUILD_BUILD_HOST=kbroker
-		       make -C "$source" O="$out" ARCH="$arch")
-		[[ $arch != arm64 || $(kb_host_arch) = arm64 ]] ||
-			kmake+=(CROSS_COMPILE="$(kb_triplet arm64)-")
+		       make -C "$source" O="$out" ARCH="$arch" CROSS_COMPILE="$cross")
 		"${kmake[@]}" -s KCONFIG_ALLCONFIG="$out/fragment" allnoconfig >"$out/build.log" 2>&1 ||
 			{ tail -20 "$out/build.log" >&2; kb_die "the configuration failed"; }
 		# allnoconfig drops what has an unmet dependency without a word
