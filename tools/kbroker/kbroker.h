@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#define KB_VERSION "0.7.0"
+#define KB_VERSION "0.8.0"
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
 #define kb_printf(fmt_arg, first_arg) __attribute__((format(printf, fmt_arg, first_arg)))

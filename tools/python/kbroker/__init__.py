@@ -23,7 +23,7 @@ from ._receipt import Receipt
 from ._transaction import Transaction
 from ._worker import Worker
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 __all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered",
            "LibraryNotFound", "Member", "NoBroker", "NotOrdered", "PartitionsLost", "Producer",
            "Receipt", "Record", "RecordTooLarge", "RecordsLost", "Stuck", "TopicGone",
