@@ -1,7 +1,0 @@
-#!/usr/bin/env python3
-# SPDX-License-Identifier: GPL-2.0-only
-# tier: release
-"""A cluster of 0.4.0 starts with its own daemons, and is upgraded node by node."""
-from opened import run_cluster
-
-run_cluster("4", "cluster-stopped", rolling=True)

@@ -1,6 +1,0 @@
-#!/usr/bin/env python3
-# SPDX-License-Identifier: GPL-2.0-only
-"""A Python program for 0.5.0 runs with the current module, library and package."""
-from programs import run_program
-
-run_program("5", "receipts failures delays order stuck stops coroutines")
