@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: GPL-2.0-only
 module example
 
-go 1.19
+go 1.27

@@ -5,7 +5,6 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{Error, ErrorKind, Read, Result, Write};
-use std::mem::size_of;
 use std::os::raw::{c_int, c_ulong};
 use std::os::unix::io::{AsRawFd, FromRawFd};
 
@@ -120,7 +119,7 @@ unsafe impl Plain for RawHeader {}
 
 /// Calls `_IOW(0xB6, number, T)`, or `_IO(0xB6, number)` if the argument is `()`.
 fn ioctl<T>(file: &File, number: c_ulong, argument: &T) -> Result<c_int> {
-    extern "C" {
+    unsafe extern "C" {
         fn ioctl(fd: c_int, request: c_ulong, ...) -> c_int;
     }
     let (none, write) = if cfg!(any(target_arch = "powerpc", target_arch = "powerpc64")) {
