@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """MirrorMaker 2 copies topics, their configs and the offsets of groups between Apache Kafka and the
 broker, in both directions.
@@ -49,7 +49,7 @@ class Cluster:
                 got.add((message.partition(), message.key(), message.value(), tuple(message.headers() or ())))
                 consumer.store_offsets(message)
             return enough(got)
-        wait_for(read)
+        wait_for(read, pause=0.001)
         consumer.close()
         return got
 
