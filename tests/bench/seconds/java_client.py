@@ -19,7 +19,7 @@ def compile_client() -> str:
     classes, sources = f"{OUT}/seconds-classes", glob.glob(f"{SOURCES}/*.java")
     main, changed = f"{classes}/Client.class", max(map(os.path.getmtime, [*sources, JARS]))
     if not os.path.exists(main) or os.path.getmtime(main) < changed:
-        call([f"{JAVA}c", "--release", "17", "-proc:none", "-d", classes, "-cp", f"{JARS}/*",
+        call([f"{JAVA}c", "--release", "25", "-proc:none", "-d", classes, "-cp", f"{JARS}/*",
               *sources])
     return f"{classes}:{JARS}/*"
 

@@ -5,7 +5,7 @@
 import java.io.*;
 import java.lang.reflect.InvocationTargetException;
 import java.util.Arrays;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 
 public class Tools {
     static class Ended extends Error {

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: long
 # needs: build-clients
@@ -25,6 +25,7 @@ JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp"
 TOOLS = "org.apache.kafka.tools."
 # more than one fetch takes, so that a throttle holds a copy up
 RECORDS = (b"x" * 100000 + b"\n") * 40
+CONFIGS = TOOLS + "ConfigCommand"
 REASSIGN = TOOLS + "reassign.ReassignPartitionsCommand"
 
 
@@ -115,10 +116,10 @@ def main(nodes):
     verify_replicas(two)
     tool("kafka-log-dirs shows the replicas of all brokers", r'\A(?=[\s\S]*"broker":2)([\s\S]*"t-0"){2}', two,
          TOOLS + "LogDirsCommand", "--describe")
-    tool("kafka-configs sets a default for all brokers", "^Completed", one, "kafka.admin.ConfigCommand", "--alter",
+    tool("kafka-configs sets a default for all brokers", "^Completed", one, CONFIGS, "--alter",
          "--entity-type", "brokers", "--entity-default", "--add-config", "log.retention.ms=700000000")
-    tool("and each of them has it", r"(log\.retention\.ms=700000000 .*DYNAMIC_DEFAULT[\s\S]*){3}", two, "kafka.admin.ConfigCommand",
-         "--describe", "--all", "--entity-type", "brokers")
+    tool("and each of them has it", r"(log\.retention\.ms=700000000 .*DYNAMIC_DEFAULT[\s\S]*){3}",
+         two, CONFIGS, "--describe", "--all", "--entity-type", "brokers")
     tool("kafka-cluster", f"^Cluster ID: {CLUSTER}$", three, TOOLS + "ClusterTool", "cluster-id")
 
 

@@ -139,6 +139,12 @@ public class Compact {
         log.updateHighWatermark(log.logEndOffset());
     }
 
+    /** As Kafka's broker does at a clean stop. Without the first step the indexes stay padded. */
+    static void close(UnifiedLog log) {
+        log.prepareActiveSegmentForClose();
+        log.close();
+    }
+
     public static void main(String[] args) throws Exception {
         KafkaScheduler scheduler = new KafkaScheduler(1);
         File dir = new File(args[0], "compacted-0");
@@ -157,7 +163,7 @@ public class Compact {
         // what is not compacted has no aborted records, which readers of the files would see
         compact.fill(20, false);
         scheduler.shutdown();
-        compact.log.close();
+        close(compact.log);
         compact.written.close();
         for (int key = 0; key < KEYS; key++)
             if (compact.last[key] != null)

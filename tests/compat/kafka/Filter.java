@@ -15,7 +15,7 @@ import org.apache.kafka.common.record.internal.MemoryRecords.RecordFilter;
 import org.apache.kafka.common.record.internal.MutableRecordBatch;
 import org.apache.kafka.common.record.internal.Record;
 import org.apache.kafka.common.record.internal.RecordBatch;
-import org.apache.kafka.common.utils.BufferSupplier;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
 
 /**
  * Compares what kbroker makes of batches with what Kafka's MemoryRecords.filterTo() makes of
@@ -119,7 +119,8 @@ public class Filter {
             byte[] ours = bytes(in);
             ByteBuffer out = ByteBuffer.allocate(1 << 16);
             MemoryRecords.readableRecords(ByteBuffer.wrap(batch))
-                .filterTo(new Rules(now, retention, flags, last), out, BufferSupplier.NO_CACHING);
+                .filterTo(new Rules(now, retention, flags, last), out, BufferSupplier.NO_CACHING,
+                    Integer.MAX_VALUE);
             byte[] kafkas = Arrays.copyOf(out.array(), out.position());
             if (equal(ours, kafkas))
                 continue;

@@ -60,7 +60,7 @@ public class Load {
             String kinds = clean ? "log|index|timeindex|txnindex" : "log";
             Map<String, byte[]> before = files(dir, kinds);
 
-            Compact.open(dir, scheduler, clean, Optional.empty()).close();
+            Compact.close(Compact.open(dir, scheduler, clean, Optional.empty()));
             compare(before, files(dir, kinds), clean ? "after a clean stop" : "after a crash");
         }
         UnifiedLog log = Compact.open(dir, scheduler, true, Optional.empty());
@@ -72,6 +72,6 @@ public class Load {
                 System.out.println(key + " " + value);
         });
         scheduler.shutdown();
-        log.close();
+        Compact.close(log);
     }
 }

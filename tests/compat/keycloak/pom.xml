@@ -3,9 +3,13 @@
 <!-- Keycloak, and Kafka's client with what it needs for tokens, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>keycloak</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -15,13 +19,14 @@
     <dependency>
       <groupId>org.bitbucket.b_c</groupId>
       <artifactId>jose4j</artifactId>
-      <version>0.9.6</version>
+      <version>0.9.7</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>2.19.0</version>
+      <version>2.23.1</version>
     </dependency>
+    <!-- The archives of 26.8 could not be fetched. -->
     <dependency>
       <groupId>org.keycloak</groupId>
       <artifactId>keycloak-quarkus-dist</artifactId>

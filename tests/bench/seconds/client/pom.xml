@@ -3,9 +3,13 @@
 <!-- Apache Kafka and its client for "make bench", for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>bench</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -78,7 +78,7 @@ public class Transact {
     static void compareRecords() {
         int same = 0, other = 0;
         for (ConsumerRecord<byte[], byte[]> record : read("__transaction_state")) {
-            if (!TransactionLog.readTxnRecordKey(ByteBuffer.wrap(record.key())).equals(name))
+            if (!Arrays.equals(record.key(), TransactionLog.keyToBytes(name)))
                 continue;
             TransactionMetadata state = ((TransactionLog.TxnRecord) TransactionLog.read(
                 ByteBuffer.wrap(record.key()), ByteBuffer.wrap(record.value()))).metadata();

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A Flink job counts the words of a topic into another, in transactions. It is killed, and continues from
 its last checkpoint.
@@ -18,7 +18,7 @@ from tap import say
 from waits import comes_true, wait_for
 
 FLINK = os.path.join(CACHE, "flink")
-# Its serializers look into classes of Java 17.
+# Its serializers look into Java's own classes.
 OPEN = tuple(f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util", "util.concurrent", "time", "net"))
 CLIENT = {"bootstrap.servers": BOOTSTRAP, "log_level": 3}
 FROM, TO = "flink-words" + UNIQUE, "flink-sums" + UNIQUE

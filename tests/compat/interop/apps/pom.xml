@@ -3,11 +3,15 @@
 <!-- Apache Kafka with its tools, Connect, MirrorMaker and Streams, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>apps</artifactId>
-  <version>1</version>
   <properties>
-    <kafka.version>4.3.0</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency>
@@ -39,7 +43,7 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.4</version>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>

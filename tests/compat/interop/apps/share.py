@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Kafka's share consumers, and its tools for share groups."""
 import os
@@ -8,7 +8,7 @@ from confluent_kafka import Producer
 from programs import BOOTSTRAP, KAFKA, TOOLS, UNIQUE, run, skip_unless, tool
 
 TOPIC, GROUP = "jobs" + UNIQUE, "workers" + UNIQUE
-CONFIGS = "kafka.admin.ConfigCommand", "--entity-type", "groups", "--entity-name", GROUP
+CONFIGS = TOOLS + "ConfigCommand", "--entity-type", "groups", "--entity-name", GROUP
 GROUPS = TOOLS + "consumer.group.ShareGroupCommand"
 CONSOLE = TOOLS + "consumer.ConsoleShareConsumer", "--topic", TOPIC, "--group", GROUP, "--formatter-property", "print.delivery=true"
 

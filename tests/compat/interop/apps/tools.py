@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Kafka's own command line tools do their work, or say why not. Some send requests that nothing else does."""
 import json
@@ -11,6 +11,7 @@ from tap import say
 from waits import comes_true
 
 TOPIC = "u" + UNIQUE
+CONFIGS = TOOLS + "ConfigCommand"
 
 
 def transactions(server):
@@ -30,7 +31,7 @@ def transactions(server):
 
 def quotas():
     """Users, clients and addresses with limits, and a user with a password"""
-    command = "kafka.admin.ConfigCommand"
+    command = CONFIGS
     alice, app = ("--entity-type", "users", "--entity-name", "alice b"), ("--entity-type", "clients", "--entity-name", "app")
     tool("kafka-configs sets a quota", "^Completed", command, "--alter", *alice, *app, "--add-config",
          "producer_byte_rate=1048576,request_percentage=50.5")
@@ -110,7 +111,7 @@ def main():
     tool("kafka-reassign-partitions", "No partition reassignments found",
          TOOLS + "reassign.ReassignPartitionsCommand", "--list")
     tool("kafka-configs tells what a config does", "retention.ms=",
-         "kafka.admin.ConfigCommand", "--describe", "--all", "--entity-type", "topics", "--entity-name", TOPIC)
+         CONFIGS, "--describe", "--all", "--entity-type", "topics", "--entity-name", TOPIC)
     tool("kafka-cluster", "^Cluster ID: ", TOOLS + "ClusterTool", "cluster-id")
     tool("kafka-transactions", "ProducerId",
          TOOLS + "TransactionsCommand", *server, "describe-producers", "--topic", TOPIC, "--partition", "0")
@@ -118,10 +119,10 @@ def main():
     quotas()
     records()
     tool("kafka-broker-api-versions", r"Metadata\(3\): 0 to 1[2-9]", TOOLS + "BrokerApiVersionsCommand")
-    tool("kafka-configs sets a default for all brokers", "^Completed", "kafka.admin.ConfigCommand", "--alter",
+    tool("kafka-configs sets a default for all brokers", "^Completed", CONFIGS, "--alter",
          "--entity-type", "brokers", "--entity-default", "--add-config", "log.retention.ms=700000000")
-    tool("and describes it", r"log\.retention\.ms=700000000.*DYNAMIC_DEFAULT", "kafka.admin.ConfigCommand", "--describe",
-         "--entity-type", "brokers", "--entity-default")
+    tool("and describes it", r"log\.retention\.ms=700000000.*DYNAMIC_DEFAULT", CONFIGS,
+         "--describe", "--entity-type", "brokers", "--entity-default")
     refusals(server)
     with Programs() as programs:
         programs.java("verification", TOOLS + "ReplicaVerificationTool", "--broker-list", BOOTSTRAP,

@@ -3,9 +3,13 @@
 <!-- Apache Kafka's tests and what they need, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>kafka-upstream</artifactId>
-  <version>1</version>
   <properties>
     <kafka>4.4.0</kafka>
   </properties>
@@ -85,11 +89,16 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- It also brings Byte Buddy and Objenesis, which the harness uses. -->
+    <!-- It also brings Byte Buddy, which the harness uses. -->
     <dependency>
       <groupId>org.mockito</groupId>
       <artifactId>mockito-core</artifactId>
-      <version>5.20.0</version>
+      <version>5.25.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.objenesis</groupId>
+      <artifactId>objenesis</artifactId>
+      <version>3.7</version>
     </dependency>
   </dependencies>
 </project>

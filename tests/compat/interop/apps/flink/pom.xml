@@ -3,11 +3,16 @@
 <!-- Apache Flink with its connector for Kafka, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>flink</artifactId>
-  <version>1</version>
   <properties>
-    <flink.version>2.2.1</flink.version>
+    <!-- Not all parts of 2.3.1 and 2.4.0 could be fetched. -->
+    <flink.version>2.3.0</flink.version>
   </properties>
   <dependencies>
     <dependency>
@@ -25,6 +30,7 @@
       <artifactId>flink-connector-base</artifactId>
       <version>${flink.version}</version>
     </dependency>
+    <!-- Its latest release is for Flink 2.2, and also runs on this one. -->
     <dependency>
       <groupId>org.apache.flink</groupId>
       <artifactId>flink-connector-kafka</artifactId>
@@ -34,7 +40,7 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.4</version>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>

@@ -3,14 +3,18 @@
 <!-- Testcontainers' module for Kafka, and a client, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>kbroker</groupId>
+  <parent>
+    <groupId>kbroker</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../../lib/pom.xml</relativePath>
+  </parent>
   <artifactId>testcontainers</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.testcontainers</groupId>
       <artifactId>testcontainers-kafka</artifactId>
-      <version>2.0.2</version>
+      <version>2.0.5</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
