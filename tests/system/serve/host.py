@@ -32,7 +32,7 @@ int bind(int fd, const struct sockaddr_un *at, unsigned len)
         errno = EOPNOTSUPP;
         return -1;
     }
-    return ((int (*)())dlsym(RTLD_NEXT, "bind"))(fd, at, len);
+    return ((typeof(&bind))dlsym(RTLD_NEXT, "bind"))(fd, at, len);
 }
 """
 

@@ -42,7 +42,7 @@ static size_t fill(u8 *buf, size_t size, struct kbr_batch *b)
 	struct kbr_batch_builder bld;
 	s32 i, count = 1 + below(12);
 	s64 time = below(8) ? TIME : -1;
-	u8 key[3] = "abc";
+	u8 key[] = { 'a', 'b', 'c' };
 
 	kbr_batch_builder_init(&bld, buf, size);
 	for (i = 0; i < count; i++) {
