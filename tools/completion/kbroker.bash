@@ -20,7 +20,7 @@ _kbroker()
 			;;
 		:command)
 			compopt -o filenames
-			mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}")
+			mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}" | sort -u)
 			return
 			;;
 		*)

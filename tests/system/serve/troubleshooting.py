@@ -8,8 +8,8 @@ import signal
 import stat
 from pathlib import Path
 
-from serve_lib import (AS_USER, HOME, PATIENCE, TOP, Broker, call, directory, ends, run,
-                       signal_all, spawn, write)
+from serve_lib import (AS_USER, ENVIRONMENT, HOME, PATIENCE, TOP, WORK, Broker, call, directory,
+                       ends, run, signal_all, spawn, write)
 from tap import equal, say
 from waits import wait_for
 
@@ -244,6 +244,9 @@ def offered(line):
 
 def completion():
     directory("some-directory")
+    # Another installation has the same command.
+    os.symlink(WORK / "bin/kbroker-serve", directory("installed") / "kbroker-serve")
+    ENVIRONMENT["PATH"] += f":{HOME}/installed"
     for line, words in (("lo", "logs log"), ("--temp", "--temporary"), ("logs --f", "--follow"),
                         ("--data some", "some-directory"), ("--metrics t", "token"),
                         ("--port 9093 topic des", "describe"), ("topic list --del", "--deleted"),
