@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 # SPDX-License-Identifier: GPL-2.0-only
 """Takes orders over HTTP, and answers 202 once an order is stored."""
 import json

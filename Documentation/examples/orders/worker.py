@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 # SPDX-License-Identifier: GPL-2.0-only
 """Passes the orders on to the warehouse, each customer's in the order in which they came."""
 import logging

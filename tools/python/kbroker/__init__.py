@@ -10,6 +10,13 @@
 
 Durations are in seconds. A method whose name has an "a" in front, such as aflush(), is the same for asyncio.
 """
+import sys
+
+# kbroker-serve offers this package to any Python of the host, without pip's check.
+if sys.version_info < (3, 15):  # noqa: UP036
+    raise ImportError(f"kbroker needs Python 3.15 or later, but {sys.executable} is "
+                      f"{sys.version.split()[0]}")
+
 from ._cancel import acancel, cancel
 from ._consumer import Consumer
 from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker,

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Cancelling a job without being a worker."""
-from __future__ import annotations
-
 import errno
 import os
 

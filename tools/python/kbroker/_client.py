@@ -1,21 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The common part of producers and readers: the library's object, its lifetime and its errors."""
-from __future__ import annotations
-
 import abc
 import ctypes
 import errno
 import os
 from collections.abc import Callable, Mapping
-from typing import Any, Optional, TypeVar
+from typing import Any, Self
 
 from . import _errors, _waiting
 from ._handle import Handle
 from ._library import library, repeat, string
 
 # The exception for an errno, and its text if that of the library does not fit
-Causes = Mapping[int, tuple[type[_errors.Error], Optional[str]]]
-Self = TypeVar("Self", bound="Client")
+Causes = Mapping[int, tuple[type[_errors.Error], str | None]]
 
 TOO_OLD = (_errors.Error,
            "this needs kbroker 0.4.0, and in a cluster level 7 ('kbroker cluster upgrade')")
@@ -74,7 +71,7 @@ class Client(abc.ABC):
         self._lib = library()
 
     @classmethod
-    async def aopen(cls: type[Self], *arguments: Any, **options: Any) -> Self:
+    async def aopen(cls, *arguments: Any, **options: Any) -> Self:
         """The constructor for asyncio. It waits for the broker without holding up the loop."""
         return await _waiting.acall(lambda: cls(*arguments, **options))
 
@@ -128,13 +125,13 @@ class Client(abc.ABC):
         if not self._handle.inherited:
             await _waiting.aclean_up(lambda: self._close(cause), cause)
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self._end(error)
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

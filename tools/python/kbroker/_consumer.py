@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Consumers without a group."""
-from __future__ import annotations
-
 import ctypes
 import datetime
 import errno
 import os
 from collections.abc import Iterable
-from typing import Literal, Union
+from typing import Literal
 
 from . import _errors, _library, _waiting
 from ._client import failure
 from ._library import number
 from ._reader import READ_CAUSES, Reader, Record
 
-Start = Union[Literal["begin", "end"], int, datetime.datetime]
+Start = Literal["begin", "end"] | int | datetime.datetime
 
 
 class Consumer(Reader[Record]):

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Converting the arguments of send() for the library."""
-from __future__ import annotations
-
 import ctypes
 import datetime
 import errno
@@ -9,15 +7,14 @@ import math
 import time
 import warnings
 from collections.abc import Iterable, Mapping
-from typing import Union
 
 from . import _errors, _library
 from ._library import PARTITION_ANY, TIME_NOW, library, number
 from ._receipt import Content
 
-Data = Union[bytes, bytearray, memoryview, str, None]
-Headers = Union[Mapping[str, Data], Iterable[tuple[str, Data]]]
-Delay = Union[float, datetime.timedelta, None]
+Data = bytes | bytearray | memoryview | str | None
+Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
+Delay = float | datetime.timedelta | None
 
 _DAY = 24 * 3600
 

@@ -3,8 +3,6 @@
 
 Children of multiprocessing skip atexit, and a pool ends its children with SIGTERM.
 """
-from __future__ import annotations
-
 import atexit
 import contextlib
 import ctypes

@@ -4,16 +4,12 @@
 A child closes its copies of all devices. Otherwise it would keep its parent's jobs, partitions and
 transactions after the parent's death.
 """
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import mmap
 import os
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
-Resource = TypeVar("Resource", ctypes.c_void_p, int)
 
 # Each handle that is not yet freed has the function that closes it in a child.
 _live: dict[object, Callable[[], object]] = {}
@@ -38,7 +34,7 @@ class Closed(ValueError):
     """A producer or a reader was used after its close()."""
 
 
-class Handle(Generic[Resource]):
+class Handle[Resource: (ctypes.c_void_p, int)]:
     """An object or descriptor that is freed once it is closed and no thread is inside a call.
 
     It has no lock, since a signal handler may use it at any point.

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Asking in the background why a reader gets nothing."""
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable

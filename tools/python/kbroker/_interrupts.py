@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Telling a program that is interrupted from a job that fails."""
-from __future__ import annotations
-
 import signal
 import sys
 from traceback import walk_tb

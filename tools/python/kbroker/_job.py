@@ -1,12 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Jobs and their answers."""
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import time
 from traceback import format_exception_only
-from typing import TYPE_CHECKING
 
 from . import _errors, _library
 from ._client import warn
@@ -14,9 +11,7 @@ from ._handle import Closed
 from ._interrupts import is_cancellation, is_interrupt
 from ._library import milliseconds
 from ._reader import Record
-
-if TYPE_CHECKING:
-    from ._worker import Worker
+lazy from ._worker import Worker
 
 # A job that has waited for more seconds, as in a pool's queue, is renewed before its block begins.
 _FRESH = 0.01

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """libkbroker: its structures, constants and functions, and the search for it."""
-from __future__ import annotations
-
 import ctypes
 import errno
 import functools
@@ -176,7 +174,7 @@ def _candidates() -> Iterator[str]:
         yield os.path.join(os.path.dirname(directory), "lib", SONAME)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def library() -> ctypes.CDLL:
     """Load the first library that has all functions."""
     reasons = []

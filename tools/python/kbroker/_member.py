@@ -1,21 +1,16 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Members of consumer groups."""
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import errno
 import os
-from typing import TYPE_CHECKING
 
 from . import _errors, _library, _waiting
 from ._client import Causes, failure, warn
 from ._handle import Closed
 from ._library import group_name, milliseconds, number
 from ._reader import READ_CAUSES, Reader, Record
-
-if TYPE_CHECKING:
-    from ._transaction import Transaction
+lazy from ._transaction import Transaction
 
 _JOIN_CAUSES: Causes = {
     errno.EXDEV: (_errors.Error, "the member and the producer belong to different brokers"),

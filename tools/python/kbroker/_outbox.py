@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The records of a producer that are on their way, or whose failure nobody has seen yet."""
-from __future__ import annotations
-
 import collections
 import contextlib
 import ctypes

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Producers."""
-from __future__ import annotations
-
 import ctypes
 import datetime
 import errno
@@ -10,7 +8,7 @@ import sys
 import threading
 import time
 import weakref
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from . import _errors, _exit, _library, _waiting
 from ._client import Client
@@ -19,9 +17,7 @@ from ._interrupts import is_interrupt
 from ._library import milliseconds, number, string
 from ._outbox import Outbox
 from ._receipt import Content, Receipt, Target
-
-if TYPE_CHECKING:
-    from ._transaction import Transaction
+lazy from ._transaction import Transaction
 
 # A record takes at most so many bytes of a batch beside its key, value and headers.
 _RECORD_OVERHEAD = 36

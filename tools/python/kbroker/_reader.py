@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The loop that consumers, members and workers share."""
-from __future__ import annotations
-
 import abc
 import ctypes
 import dataclasses
@@ -12,7 +10,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Self
 
 from . import _errors, _library, _waiting
 from ._client import Causes, Client, failure
@@ -49,16 +47,11 @@ class Record:
         return (self.value or b"").decode()
 
 
-Item = TypeVar("Item", bound=Record)
-Self = TypeVar("Self", bound="Reader[Any]")
-Result = TypeVar("Result")
-
-
 def _copy(address: int | None, length: int) -> bytes | None:
     return None if address is None else ctypes.string_at(address, length)
 
 
-class Reader(Client, Generic[Item]):
+class Reader[Item: Record](Client):
     """An iterator over records. It stays usable after an exception that says so."""
 
     _action: str
@@ -114,7 +107,7 @@ class Reader(Client, Generic[Item]):
             raise RuntimeError(f"a signal handler cannot use {self._name} that it has interrupted; "
                                "let it call stop()")
 
-    def _locked(self, work: Callable[[ctypes.c_void_p], Result]) -> Result:
+    def _locked[Result](self, work: Callable[[ctypes.c_void_p], Result]) -> Result:
         self._check_caller()
         try:
             self._callers.add(threading.get_ident())
@@ -255,7 +248,7 @@ class Reader(Client, Generic[Item]):
         await _waiting.turn()
         return await self._atry() or await self._await(self._for(timeout))
 
-    def __iter__(self: Self) -> Self:
+    def __iter__(self) -> Self:
         self._handle.check()
         self._looping = True
         return self
@@ -271,7 +264,7 @@ class Reader(Client, Generic[Item]):
                 raise
         raise StopIteration
 
-    def __aiter__(self: Self) -> Self:
+    def __aiter__(self) -> Self:
         return self.__iter__()
 
     async def __anext__(self) -> Item:

@@ -1,22 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The receipt of a record."""
-from __future__ import annotations
-
 import dataclasses
 import errno
 from collections.abc import Generator
-from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from . import _errors, _library, _waiting
 from ._cancel import acancel, cancel
 from ._client import Causes, failure
 from ._library import library
-
-if TYPE_CHECKING:
-    from ._outbox import Outbox
+lazy from ._outbox import Outbox
 
 # A record has a value, a key, encoded headers, a partition, a timestamp and a time when it is due.
-Content = tuple[Optional[bytes], Optional[bytes], tuple[bytes, ...], int, int, int]
+Content = tuple[bytes | None, bytes | None, tuple[bytes, ...], int, int, int]
 
 CAUSES: Causes = {
     errno.EMSGSIZE: (_errors.RecordTooLarge,

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Transactions of producers and members."""
-from __future__ import annotations
-
 import contextlib
 import errno
 import threading

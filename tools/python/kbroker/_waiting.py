@@ -4,10 +4,7 @@
 Signals do not end the library's waits for the broker, so those run in a thread. The functions for asyncio import it
 themselves, which halves the start of other programs.
 """
-from __future__ import annotations
-
 import contextlib
-import ctypes
 import math
 import os
 import queue
@@ -16,11 +13,9 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterable
-from typing import Generic, TypeVar
 
 from ._handle import Closed, Handle, descriptor
 
-Result = TypeVar("Result")
 Wake = Callable[[], object]
 
 # A "with" block that is interrupted waits so many seconds for its cleanup, which then continues in the background.
@@ -80,7 +75,7 @@ async def auntil(begin: Callable[[Wake], None], seconds: float | None = None) ->
     return woken.done()
 
 
-class Call(Generic[Result]):
+class Call[Result]:
     """A function that runs in a thread."""
 
     _value: Result
@@ -108,14 +103,14 @@ class Call(Generic[Result]):
         return self._value
 
 
-def call(work: Callable[[], Result]) -> Result:
+def call[Result](work: Callable[[], Result]) -> Result:
     """Run work(), and return its result or raise its exception."""
     running = Call(work)
     until(running.begin)
     return running.result()
 
 
-async def acall(work: Callable[[], Result]) -> Result:
+async def acall[Result](work: Callable[[], Result]) -> Result:
     """call() for asyncio"""
     running = Call(work)
     await auntil(running.begin)
@@ -140,20 +135,17 @@ class Bell:
     """A descriptor that any thread or signal handler can make readable."""
 
     def __init__(self, name: str) -> None:
-        # Python 3.9 has no os.eventfd().
-        fd = ctypes.CDLL(None, use_errno=True).eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
-        if fd < 0:
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        fd = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)
         self.handle: Handle[int] = descriptor(fd, name)
 
     def ring(self) -> None:
         if not self.handle.inherited:
             with contextlib.suppress(Closed), self.handle as fd:
-                os.write(fd, bytes(ctypes.c_uint64(1)))
+                os.eventfd_write(fd, 1)
 
     def clear(self) -> None:
         with contextlib.suppress(BlockingIOError), self.handle as fd:
-            os.read(fd, 8)
+            os.eventfd_read(fd)
 
 
 def readable(fds: Iterable[int], seconds: float) -> None:

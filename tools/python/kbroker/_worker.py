@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Workers of queues."""
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import errno
