@@ -24,7 +24,16 @@ MAKEOVERRIDES := $(filter-out ARCH=%,$(MAKEOVERRIDES))
 unexport ARCH
 endif
 
-all: modules tools
+# CC= chooses the compiler of the programs. In the environment, it does not override kbuild's.
+ifeq ($(origin CC),command line)
+MAKEOVERRIDES := $(filter-out CC=%,$(MAKEOVERRIDES))
+endif
+
+# The scripts' Python is first in it.
+export PATH := $(shell bash -c '. tools/build/common.sh && echo "$$PATH"')
+
+# Tools first: they need the newer compiler.
+all: tools modules
 
 help:
 	@echo "make demo           see it work: builds, boots a throw-away machine, cuts its power"
@@ -165,7 +174,7 @@ check-static: setup-check-all
 check-one: setup-check-all
 	@tests/run --verbose $(SUITE)
 
-kunit: setup-uml
+kunit: setup-uml setup-python
 	@tests/kunit/run
 
 on-kernel = --on $(KERNEL) $(if $(filter uml,$(KERNEL)),--leaks)
@@ -176,7 +185,7 @@ selftest: setup-selftest modules tools
 interop: modules tools
 	@tests/run $(on-kernel) interop $(if $(filter uml,$(KERNEL)),,kafkajs tls_kafkajs)
 
-interop-apps: setup-uml
+interop-apps: setup-uml setup-python
 	@tests/compat/interop/apps/run --uml
 
 soak: setup-uml modules tools
@@ -188,10 +197,10 @@ fuzz: setup-fuzz
 fuzz-kernel: setup-fuzz-kernel
 	@tests/fuzz/kernel/run --seconds $(or $(FUZZ_SECONDS),600) $(if $(SEED),--seed $(SEED))
 
-coverage: setup-uml setup-coverage
+coverage: setup-uml setup-python setup-coverage
 	@tests/kunit/coverage
 
-bench:
+bench: setup-python
 	@tests/bench/serve/run
 
 bench-module: setup-bench-module

@@ -6,6 +6,7 @@
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/..)
 BUILD	?= $(TOP)/build/tools
 override BUILD := $(abspath $(BUILD))
+include $(TOP)/tools/build/c.mk
 
 DESTDIR	?=
 PREFIX	?= /usr/local
@@ -25,15 +26,13 @@ PACKAGES := libnl-3.0 libnl-genl-3.0 zlib liblz4 libzstd nettle jansson
 # The command needs only the header of GnuTLS, and loads the library on demand.
 NEEDED	:= $(PACKAGES) gnutls
 
-CC	?= gcc
-CCACHE	?= $(shell command -v ccache)
 CFLAGS	?= -O2 -g
 WARN	:= -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wformat=2 \
 	   -Wno-format-nonliteral -Wno-missing-field-initializers
 # The codec is the module's own, compiled over stand-ins for the kernel's headers
 COMPAT	:= $(TOP)/tools/lib/kernel-compat
 # The rules add -MT: with a base directory ccache would write relative targets, and make would miss changed headers.
-KB_CFLAGS = $(CFLAGS) $(WARN) -std=gnu11 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
+KB_CFLAGS = $(CFLAGS) $(WARN) $(DIALECT) -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
 	   -MMD -MP -I$(COMPAT) -I$(TOP)/uapi -I$(TOP)/kmod -I$(TOP)/tools/lib
 # libnl comes first: kmod/ has a netlink/netlink.h as well
 TOOL_CFLAGS = $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbroker -I$(TOP)/tools -I$(BUILD)/gen
@@ -66,7 +65,7 @@ MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 CONFIGS_SRC := $(wildcard $(TOP)/Documentation/reference/configuration.rst)
 PAGES	:= $(notdir $(MAN_SRC:.rst=)) $(if $(CONFIGS_SRC),kbroker-configs.7)
 MAN	:= $(addprefix $(BUILD)/man/,$(PAGES))
-GEN	:= $(BUILD)/gen/completion_script.h $(BUILD)/gen/config_names.h
+GEN	:= $(BUILD)/gen/config_names.h
 
 # Manual pages need docutils, which building the rest does not
 ifeq ($(shell command -v $(RST2MAN)),)
@@ -252,23 +251,16 @@ $(BUILD)/gen/config_names.h: $(TOP)/kmod/control/config.c $(TOP)/tools/configs/n
 	@awk -f $(TOP)/tools/configs/names.awk $< > $@.tmp
 	@mv $@.tmp $@
 
-# The web page's files as C strings, and whether the library that serves them is there
-WEB_FILES := $(wildcard $(TOP)/tools/kbroker/web/assets/*)
-$(BUILD)/gen/web_files.h: $(TOP)/tools/kbroker/web/embed.sh $(WEB_FILES)
-	@mkdir -p $(dir $@)
-	@$< $(WEB_FILES) > $@.tmp
-	@mv $@.tmp $@
-
 # Each make runs this, and several may run at once. It writes the header only when that changes.
 define_if = line=$$($(PKG_CONFIG) $2 && printf '\043define $1'); \
 	[ -e $@ ] && [ "$$line" = "$$(cat $@)" ] || echo "$$line" >$@
 
+# Whether the library is there that serves the web page
 $(BUILD)/gen/web_config.h: FORCE
 	@mkdir -p $(dir $@)
 	@$(call define_if,KB_HAVE_MICROHTTPD,--exists libmicrohttpd)
 
 $(addprefix $(BUILD)/obj/web/,cmd_web.o server.o): $(BUILD)/gen/web_config.h
-$(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 
 # Whether libcurl is there, for backups in S3. Earlier versions lack options that they need.
 $(BUILD)/gen/have_curl.h: FORCE
@@ -276,14 +268,6 @@ $(BUILD)/gen/have_curl.h: FORCE
 	@$(call define_if,KB_HAVE_CURL,--atleast-version=7.88 libcurl)
 
 $(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o s3_issue_http.o): $(BUILD)/gen/have_curl.h
-
-# The script as a C string, so that the command can print it
-$(BUILD)/gen/completion_script.h: $(TOP)/tools/completion/kbroker.bash
-	@mkdir -p $(dir $@)
-	@{ echo '/* made from tools/completion/kbroker.bash */'; \
-	   echo 'static const char kb_completion_script[] ='; \
-	   sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/	"/' -e 's/$$/\\n"/' $<; echo ';'; } > $@.tmp
-	@mv $@.tmp $@
 
 $(BUILD)/completion/kbroker: $(TOP)/tools/completion/kbroker.bash
 	@mkdir -p $(dir $@)
@@ -308,6 +292,7 @@ $(BUILD)/man/kbroker-configs.7: $(CONFIGS_SRC) $(TOP)/tools/configs/man-page.sed
 	@mv $@.tmp $@
 
 packages:
+	@CC='$(CC)' $(TOP)/tools/build/compiler
 	@$(PKG_CONFIG) --exists $(NEEDED) || { \
 		echo "The tools need pkg-config and $(NEEDED): 'make tools' in $(TOP) installs or names their packages" >&2; \
 		exit 1; }

@@ -9,9 +9,9 @@ TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
 KBROKER_BUILD ?= $(TOP)/build
 BUILD	:= $(abspath $(KBROKER_BUILD))/fuzz
 SECONDS	?= 60
+include $(TOP)/tools/build/c.mk
 
-CLANG	?= clang
-CCACHE	?= $(shell command -v ccache)
+CLANG	?= clang-22
 PKG_CONFIG ?= pkg-config
 # tests/unit runs these over their corpora, too
 PLAIN	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota \
@@ -24,7 +24,7 @@ TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token jks
 
 INSTRUMENT := -O1 -g -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ENGINE	:= -fsanitize=fuzzer,address,undefined
-FUZZ_CFLAGS := $(INSTRUMENT) -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
+FUZZ_CFLAGS := $(INSTRUMENT) $(DIALECT) -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib -I$(TOP) -I$(TOP)/tests/unit/include
 FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
@@ -63,7 +63,7 @@ targets: $(TARGETS:%=$(BUILD)/%)
 
 # These programs cannot run, because they lack libFuzzer's main().
 links:
-	@$(MAKE) targets BUILD=$(BUILD)-links CLANG=gcc \
+	@$(MAKE) targets BUILD=$(BUILD)-links CLANG='$(CC)' \
 		INSTRUMENT='-O0 -fdata-sections' ENGINE=-Wl,--defsym=main=LLVMFuzzerTestOneInput
 
 list:
@@ -93,7 +93,7 @@ $(TARGETS:%=$(BUILD)/%):
 	@$(CLANG) $(ENGINE) -o $@ $^ $(FUZZ_LIBS)
 
 $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)/tests/fuzz/module/broker.h \
-	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
+	-Wno-unused-parameter -Wno-pointer-sign
 $(MODULE_ALL): | $(REPLACED)
 $(DAEMON_ALL): FUZZ_CFLAGS += -I$(TOP)/tools -Wno-unused-parameter
 $(BUILD)/tools/tlsd/principal.o $(BUILD)/tests/fuzz/principal.o: FUZZ_CFLAGS += -I$(TOP)/tools

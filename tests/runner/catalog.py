@@ -21,7 +21,7 @@ class Host:
     suffixes: dict[str, str]    # kernel -> "-ARCH" if it is of another architecture, or ""
 
     @classmethod
-    def ask(cls) -> "Host":
+    def ask(cls) -> Host:
         script = '''. "$0"; kb_check_kernels; kb_sample_kernel; echo "$KB_COMPLAINTS"
             for k in $(kb_kernel_names); do echo "$k $(kb_arch_suffix $(kb_kernel_arch $k))"; done'''
         kernels, sample, complaints, *rows = subprocess.check_output(

@@ -49,7 +49,7 @@ class CommandJob(Job):
     row: Row
 
     @classmethod
-    def of(cls, row: Row) -> "CommandJob":
+    def of(cls, row: Row) -> CommandJob:
         return cls(row.name, row.when, row.needs, row)
 
     def emulates(self) -> bool:

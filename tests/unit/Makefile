@@ -2,21 +2,21 @@
 #
 # The codec and libkbroker in user space, under sanitizers.
 #	make check		built by gcc; and the fuzz targets over their corpora
-#	make check COMPILERS=clang
+#	make check COMPILERS=clang-22
 #	make plain CC=...	only build the tests, without sanitizers: for tests/compat/platforms/foreign
 # $KBROKER_SEED repeats the random part of a run.
 
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
 KBROKER_BUILD ?= $(TOP)/build
 BUILD	:= $(abspath $(KBROKER_BUILD))/unit
+include $(TOP)/tools/build/c.mk
 
 COMPILERS ?= gcc
-CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
 PACKAGES := zlib liblz4 libzstd libpcre2-8
 
 SANITIZERS := -fsanitize=address,undefined
-UNIT_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wshadow -Wmissing-prototypes \
+UNIT_CFLAGS := -O1 -g $(DIALECT) -Wall -Wextra -Wshadow -Wmissing-prototypes \
 	-Wstrict-prototypes -Wno-sign-compare -Wno-missing-field-initializers -Werror \
 	-fno-sanitize-recover=all -fno-omit-frame-pointer -MMD -MP \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib \

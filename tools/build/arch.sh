@@ -46,7 +46,9 @@ kb_cross()
 	local root=$KB_CACHE/root/$1 triplet
 
 	triplet=$(kb_triplet "$1")
-	export CC="$triplet-gcc --sysroot=$root" AR=$triplet-ar RAFT=$root/usr QEMU_LD_PREFIX=$root
+	# Debian has no GCC 16 for other architectures.
+	export CC="clang-22 --target=$triplet --sysroot=$root"
+	export AR=$triplet-ar RAFT=$root/usr QEMU_LD_PREFIX=$root
 	export PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/$triplet/pkgconfig:$root/usr/share/pkgconfig
 }
 

@@ -67,6 +67,7 @@ kb_make_tools()
 )
 
 . "$KB_TOP/tools/build/arch.sh"
+. "$KB_TOP/tools/build/python.sh"
 . "$KB_TOP/tools/build/stock.sh"
 
 # kb_source: the kernel source that the user-mode kernel, checkpatch and the netlink

@@ -18,7 +18,7 @@ packages_for()
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
-	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps
+	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs kmod procps
 		    echo busybox-static iproute2 patch ;;
 	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf binutils python3-docutils
@@ -28,10 +28,10 @@ packages_for()
 	offline)    packages_for source-7.3; packages_for tools; packages_for libraft-build
 		    [ "$(kb_host_arch)" != arm64 ] || packages_for launcher-arm64
 		    packages_for launcher; packages_for serve-packages ;;
-	conversations) echo python3-yaml iproute2 busybox-static ;;
+	conversations) echo iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
-	foreign)    echo qemu-user python3 xz-utils ;;
-	instructions) echo gcc libc6-dev valgrind python3 ;;
+	foreign)    echo qemu-user xz-utils ;;
+	instructions) echo gcc libc6-dev valgrind ;;
 	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev libgmp-dev debian-archive-keyring ;;
 	libraft-build) echo make autoconf automake libtool 'pkgconf|pkg-config' xz-utils
 		    packages_for daemon ;;
@@ -41,57 +41,35 @@ packages_for()
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils
 		    echo python3-sphinx python3-yaml ;;
-	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
+	fuzz)       echo clang-22 libclang-rt-22-dev llvm-22 make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
 		    echo libjose-dev ;;
-	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
-		    echo python3-pip python3-setuptools python3-wheel patch ;;
-	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client python3-yaml logrotate procps util-linux strace xfsprogs btrfs-progs ;;
-	disks)      echo dmsetup python3 util-linux util-linux-extra xfsprogs btrfs-progs f2fs-tools
+	checks)     echo sparse perl shellcheck xz-utils patch ;;
+	selftests)  echo dmsetup jq libsodium23 logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	disks)      echo dmsetup util-linux util-linux-extra xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
-	docs)       echo python3-sphinx python3-yaml man-db ;;	# with docutils
+	docs)       echo python3-docutils man-db ;;
 	editor)     echo jq ;;
-	nats)       echo util-linux
-		    command -v go >/dev/null || echo golang-go ;;
-	bench-counts) echo redis-server redis-tools gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
+	nats)       echo util-linux ;;
+	bench-counts) echo redis-server redis-tools gcc libc6-dev ;;
 	containers) echo busybox-static ;;
-	helm)       echo python3 python3-yaml ;;
 	kubernetes) echo busybox-static e2fsprogs iproute2 mount openssl procps util-linux
 		    echo xfsprogs ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	litmus)     echo debian-archive-keyring xz-utils ;;
-	s3)         echo python3 openssl ;;	# and rclone
-	s3-servers) echo curl iproute2 python3 util-linux ;;
-	examples)   command -v go >/dev/null || echo golang-go
-		    command -v rustc >/dev/null || echo rustc ;;
-	kcat)       echo kcat ;;
-	pytest)     echo python3-pytest python3-confluent-kafka ;;
-	python)     echo python3 ;;
-	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;
-	kafkajs)    # keep a Node.js that was installed another way
-		    command -v node >/dev/null || echo nodejs
-		    command -v npm >/dev/null || echo npm ;;
+	s3)         echo openssl ;;	# and rclone
+	s3-servers) echo curl iproute2 util-linux ;;
+	kcat|interop) echo kcat ;;
 	web)        command -v chromium >/dev/null || echo chromium
-		    echo curl poppler-utils
-		    command -v node >/dev/null || echo nodejs
-		    command -v npm >/dev/null || echo npm ;;
-	kafka)      # whoever has Java and Maven from elsewhere keeps them
-		    command -v javac >/dev/null || echo default-jdk-headless
-		    command -v mvn >/dev/null || echo maven ;;
-	mirrormaker|kafka-upstream|testcontainers) packages_for kafka ;;
-	kafka-peer) echo openssl "$(packages_for kafka)" ;;
-	confluent)  echo python3-pip ;;
-	fault-clients) packages_for kafka; packages_for confluent
-		    echo python3-confluent-kafka python3-snappy
-		    command -v go >/dev/null || echo golang-go ;;
-	keycloak)   echo curl openssl python3-pip "$(packages_for kafka)" ;;
-	apps)       packages_for kafka
-		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql
-		    echo python3-confluent-kafka python3-pip ;;
-	librdkafka) echo make g++ python3 libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev
-		    command -v npm >/dev/null || echo npm ;;
+		    echo curl poppler-utils ;;
+	kafka-peer) echo openssl ;;
+	keycloak)   echo curl openssl ;;
+	apps)       [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql ;;
+	librdkafka) echo make g++ libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev ;;
+	# These need only what pip, Maven, npm or micromamba fetches.
+	python|helm|kafkajs|kafka|mirrormaker|kafka-upstream|testcontainers|fault-clients) ;;
 	*)          return 1 ;;
 	esac
 }

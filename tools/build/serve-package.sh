@@ -114,7 +114,7 @@ add_machine()
 # are further ones of the distribution that the package has.
 add_portable()
 {
-	local lib=$1/lib compiler=("${CC:-gcc}") libraries name
+	local lib=$1/lib compiler libraries name
 
 	add_machine "$lib"
 	mapfile -t libraries < <(launcher_libraries)
@@ -128,10 +128,9 @@ add_portable()
 	done
 	# The host's NSS modules belong to another glibc. Those for files and DNS are built in.
 	patchelf --no-default-lib "$lib/libc.so.6"
-	# The cross compiler has a glibc of its own, which SOURCES does not name.
-	[ -z "$cross" ] || compiler=("${cross}gcc" -B "$sysroot/usr/lib/${cross%-}")
-	"${compiler[@]}" -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s -o "$1/kbroker-serve" \
-		"$package/start.c"
+	read -ra compiler < <([ -z "$cross" ] || kb_cross "$arch"; echo "${CC:-gcc}")
+	"${compiler[@]}" -std=gnu23 -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s \
+		-o "$1/kbroker-serve" "$package/start.c"
 	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "$arch" "${libraries[@]}" \
 		"${emulator[@]}" "${@:2}" >/dev/null
 	install -m 644 -D -t "$1/doc/licenses/common-licenses" /usr/share/common-licenses/*

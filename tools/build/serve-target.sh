@@ -5,7 +5,7 @@
 # this machine's, or in a cross build those that "setup.sh cross-arm64" has unpacked.
 
 # set_target [ARCH]: sets "arch", "machine", which is its name in Linux and QEMU, and "tools". A
-# cross build also has a "suffix" of its directories, a "sysroot", and the prefix "cross" of gcc.
+# cross build also has a "suffix" of its directories, a "sysroot", and the prefix "cross" of strip.
 set_target()
 {
 	arch=${1:-$(kb_host_arch)} machine=$HOSTTYPE sysroot='' cross=''

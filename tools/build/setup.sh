@@ -7,6 +7,7 @@
 #	build-KERNEL	compile the module for a kernel of tools/build/kernels, or for "native"
 #	vm-KERNEL	boot that kernel in a virtual machine
 #	tools		compile the command and the library
+#	python		the environment of the scripts and tests, with tools/build/requirements.txt
 #	cross-ARCH	compile and run them for arm64, ppc64el or s390x
 #	foreign		run such programs under QEMU's emulator of programs
 #	uml		build and run the user-mode kernel
@@ -27,11 +28,10 @@
 #	kafka		run classes of Apache Kafka
 #	kafka-upstream	run its own tests
 #	mirrormaker	run MirrorMaker 2
-#	kafka-peer, nats, confluent	run the benchmarks' peers, and confluent-kafka
+#	kafka-peer, nats	run the benchmarks' peers
 #	fault-clients	run the clients of tests/faults/clients
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	keycloak	run Keycloak, and clients that get tokens from it
-#	pytest		run the tests that the manual shows, with confluent-kafka
 #	s3		run a server of S3
 #	s3-servers	run two further ones
 #	testcontainers	run the image with Testcontainers for Java
@@ -39,7 +39,7 @@
 #	containers	run Podman and Docker in a virtual machine
 #	helm, kubernetes	render the chart; install it on a Kubernetes of one node
 #	disks		make the file systems and arrays of tests/faults/powercut/disks
-#	docs, coverage, model, litmus, conversations, selftests, examples, interop, kafkajs, librdkafka
+#	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
 #	demo, serve, selftest, bench, bench-module, bench-counts	what these targets need
 #	check, check-all, release	what "make check", "make check-all" and "make check-release" need
 #	all		everything
@@ -47,6 +47,8 @@
 # Kernels and their headers are unpacked into the cache rather than installed: a test must
 # not add a boot entry. The machine's apt sources are never touched. The exit status is 4
 # if this machine cannot have a kernel; check, check-all, release and all go on without it.
+# Debian's compilers are too old for the programs, the examples and the clients, so none is installed
+# for them: see Documentation/start/install.rst.
 # A source that is gone is an error. Documentation/internals/sources.rst describes the pinned versions, and
 # the variables KBROKER_SOURCES and KBROKER_MIRRORS.
 set -euo pipefail
@@ -62,56 +64,61 @@ expand()
 	case $1 in
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
-	serve) echo "$(expand launcher-qemu) kcat python" ;;
+	serve) echo "$(expand launcher-qemu) kcat" ;;
 	launcher) echo source-7.3 tools daemon launcher ;;
 	launcher-qemu) echo "$(expand demo) launcher" ;;
 	launcher-arm64)
 		echo "$(expand launcher) launcher-arm64"
 		[ "$(kb_host_arch)" = arm64 ] || echo cross-arm64
 		;;
-	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo tools kafka-peer confluent ;;
-	bench-module) echo "$(expand demo) source-7.3 kafka-peer mirrormaker interop nats" ;;
-	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
-	kubernetes) echo helm confluent s3 kubernetes ;;
-	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
-	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
+	selftest) echo "build-$kernel tools vm-$kernel python selftests" ;;
+	bench) echo tools python kafka-peer ;;
+	bench-module) echo "$(expand demo) python source-7.3 kafka-peer mirrormaker interop nats" ;;
+	bench-counts) echo "build-$kernel tools vm-$kernel uml python bench-counts" ;;
+	kubernetes) echo python helm s3 kubernetes ;;
+	races) echo source-7.3 tools daemon vm-6.12 python selftests interop ;;
+	fuzz-kernel) echo source-7.3 tools fuzz python conversations ;;
+	apps|checks|conversations|disks|docs|fault-clients|foreign|helm|instructions|interop|\
+	keycloak|librdkafka|s3|s3-servers|selftests) echo python "$1" ;;
 	check)
 		[ "$(kb_sample_kernel)" = uml ] || echo build-native vm-native
-		echo tools uml unit daemon selftests kcat
+		echo tools python uml unit daemon selftests kcat
 		;;
 	check-all)
 		for kernel in $(kb_check_kernels); do
 			echo "build-$kernel vm-$kernel"
 		done
-		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples pytest
-		echo helm
+		echo tools python uml unit instructions daemon checks litmus selftests docs interop s3 helm
 		[ "$(kb_sample_kernel)" != uml ] ||
 			echo source-7.3 launcher serve-packages fault-clients
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs" \
 		      "kafka kafka-peer model disks web $(expand kubernetes)" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
-		    "mirrormaker nats confluent containers keycloak kafka-upstream" ;;
+		    "mirrormaker nats containers keycloak kafka-upstream" ;;
 	*)     echo "$1" ;;
 	esac
 }
 
 # Libraries that the tools are built with, and programs that the tests run in a machine
 cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
-		 libjose-dev
+		 libjose-dev libgcc-12-dev
 		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
-		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
-		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
+		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace kcat
+		systemd logrotate)
 # kbroker-serve and its packages need these as well.
 cross_serve=(libslirp-dev librdkafka-dev libsodium23 ncurses-base jq netcat-openbsd qemu-system-arm)
 
 fetch_cross()
 {
-	[ "$1" != arm64 ] || cross_programs+=("${cross_serve[@]}")
+	case $1 in
+	arm64) cross_programs+=("${cross_serve[@]}") ;;
+	# No newer Python is built for it, so the tests of the Python package cannot run there.
+	s390x) cross_programs+=(python3 python3-yaml) ;;
+	esac
 	fetch_root "$1" "${cross_libraries[@]}" "${cross_programs[@]}"
-	install_missing "gcc-$(kb_triplet "$1")" "libc6-dev-$1-cross"
+	install_missing clang-22 "binutils-$(kb_triplet "$1")"
 }
 
 # fetch_build KERNEL: its headers, and the compiler that it was built with
@@ -138,7 +145,7 @@ fetch_vm()
 	[ "$arch" != "$(kb_host_arch)" ] || return 0
 	fetch_cross "$arch"
 	case $arch in
-	arm64) install_missing qemu-system-arm ;;
+	arm64) install_missing qemu-system-arm; fetch_python_arm64 ;;
 	s390x) install_missing qemu-system-misc ;;
 	*) kb_skip "no virtual machine boots $arch" ;;
 	esac
@@ -179,13 +186,13 @@ fetch_herd()
 # No release of Debian has a NATS with batches, so Go builds one. The benchmark goes on without it.
 fetch_nats()
 {
-	local dir=$KB_CACHE/nats-server package=github.com/nats-io/nats-server/v2@v2.15.3
+	local dir=$KB_CACHE/nats-server package=github.com/nats-io/nats-server/v2@v2.15.4
 
 	[ "$(cat "$dir/version" 2>/dev/null)" != $package ] || return 0
 	kb_say "setup: building $package into the cache"
 	rm -rf "$dir.new"
 	GOBIN=$dir.new timeout 900 go install $package >>"$apt_log" 2>&1 </dev/null || {
-		kb_say "setup: going on without NATS, which needs Go 1.26, or a Go from 1.21 on that may fetch it: see $apt_log"
+		kb_say "setup: going on without NATS, which Go builds: see $apt_log"
 		return 0
 	}
 	echo $package >"$dir.new/version"
@@ -302,7 +309,8 @@ fetch_jars()
 	! cmp -s "$pom" "$dir/pom.xml" || return 0
 	kb_say "setup: fetching the classes of ${pom#"$KB_TOP/"} into the cache"
 	rm -rf "$dir" "$dir.new"
-	timeout 600 mvn -q -B -f "$pom" dependency:copy-dependencies -DoutputDirectory="$dir.new" >>"$apt_log" 2>&1 </dev/null || {
+	timeout 600 mvn -q -B -f "$pom" validate dependency:copy-dependencies \
+		-DoutputDirectory="$dir.new" >>"$apt_log" 2>&1 </dev/null || {
 		kb_say "setup: Maven can't fetch them: see $apt_log"
 		return 0
 	}
@@ -310,17 +318,59 @@ fetch_jars()
 	mv "$dir.new" "$dir"
 }
 
-# fetch_pip DIR PACKAGE...: the tests are skipped where pip can't fetch them.
-fetch_pip()
+requirements=$KB_TOP/tools/build/requirements.txt
+
+# find_python: the interpreter itself, because other users cannot run a link or a shim in a home
+find_python()
 {
-	[ ! -d "$1" ] || return 0
-	kb_say "setup: fetching $2 into the cache"
-	rm -rf "$1.new"
-	/usr/bin/python3 -m pip install -q --target "$1.new" "${@:2}" &>>"$apt_log" </dev/null || {
-		kb_say "setup: pip can't fetch $2: see $apt_log"
-		return 0
-	}
-	mv "$1.new" "$1"
+	local PATH=${PATH//"$KB_PYTHON/bin:"/}
+
+	"python$KB_PYTHON_VERSION" -c 'import os, sys; print(os.path.realpath(sys.executable))' \
+		2>/dev/null ||
+		kb_die "the scripts and tests need Python $KB_PYTHON_VERSION," \
+			"but there is no python$KB_PYTHON_VERSION in PATH"
+}
+
+# finish_python DIR: its programs run wherever it is mounted, and it counts as complete
+finish_python()
+{
+	# The man pages are always made by the distribution's docutils, as in the packages.
+	rm -f "$1/bin/rst2man"
+	find "$1/bin" -type f -size -8 -exec sed -i '1s|^#!.*/python[0-9.]*$|#!/usr/bin/env python3|' {} +
+	chmod -R a+rX "$1"
+	cp "$requirements" "$1"
+}
+
+fetch_python()
+{
+	local python
+
+	! kb_has_python || return 0
+	python=$(find_python)
+	kb_say "setup: making a Python environment in the cache"
+	quietly "$python" -m venv --clear "$KB_PYTHON"
+	quietly "$KB_PYTHON/bin/python3" -m pip install -r "$requirements"
+	finish_python "$KB_PYTHON"
+}
+
+# The same for the emulated arm64 machines, with the interpreter of conda-forge
+fetch_python_arm64()
+{
+	local dir=$KB_PYTHON-arm64
+
+	! kb_has_python "$dir" || return 0
+	kb_needs micromamba
+	fetch_python
+	kb_say "setup: making a Python environment for arm64 in the cache"
+	rm -rf "$dir"
+	quietly micromamba create -q -y -p "$dir" --platform linux-aarch64 --always-copy --no-pyc \
+		--override-channels -c conda-forge "python=$KB_PYTHON_VERSION"
+	quietly "$KB_PYTHON/bin/python3" -m pip install -r "$requirements" --only-binary :all: \
+		--platform=manylinux_2_{17,28,34}_aarch64 --upgrade \
+		--target "$dir/lib/python$KB_PYTHON_VERSION/site-packages"
+	# An emulated machine would take minutes for it.
+	quietly "$KB_PYTHON/bin/python3" -m compileall -q "$dir/lib/python$KB_PYTHON_VERSION"
+	finish_python "$dir"
 }
 
 # Programs beside Kafka; the test of each is skipped where it can't be fetched.
@@ -332,7 +382,6 @@ fetch_apps()
 	fetch_jars "$dir/kafka" "$KB_TOP/tests/compat/interop/apps/pom.xml"
 	fetch_jars "$dir/debezium" "$KB_TOP/tests/compat/interop/apps/debezium/pom.xml"
 	fetch_jars "$dir/flink" "$KB_TOP/tests/compat/interop/apps/flink/pom.xml"
-	fetch_pip "$dir/python" aiokafka==0.14.0 cramjam
 }
 
 # librdkafka with its tests is inside a package for Node.js.
@@ -368,21 +417,18 @@ fetch()
 	source-7.3) fetch_source 7.3 ;;
 	kafkajs) fetch_npm kafkajs kafkajs 2.2.4 ;;
 	web)
-		fetch_npm playwright playwright-core 1.60.0
+		fetch_npm playwright playwright-core 1.66.1
 		fetch_promtool
 		;;
 	kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/compat/kafka/pom.xml" ;;
 	kafka-upstream) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/compat/kafka/upstream/pom.xml" ;;
 	testcontainers) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/compat/platforms/serve/java/pom.xml" ;;
 	apps) fetch_apps ;;
-	keycloak)
-		fetch_jars "$KB_CACHE/keycloak" "$KB_TOP/tests/compat/keycloak/pom.xml"
-		fetch_pip "$KB_CACHE/keycloak/python" confluent-kafka==2.16.2
-		;;
+	keycloak) fetch_jars "$KB_CACHE/keycloak" "$KB_TOP/tests/compat/keycloak/pom.xml" ;;
+	python) fetch_python ;;
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
-	confluent) fetch_pip "$KB_CACHE/confluent-kafka" confluent-kafka==2.16.2 ;;
 	s3) fetch_rclone ;;
 	s3-servers) fetch_conda s3-servers minio-server seaweedfs libcurl=8.14 ;;
 	disks) fetch_mdadm ;;
@@ -391,10 +437,7 @@ fetch()
 	kubernetes) fetch_kubernetes ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
 	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
-	fault-clients)
-		fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/faults/clients/pom.xml"
-		fetch confluent
-		;;
+	fault-clients) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/faults/clients/pom.xml" ;;
 	librdkafka) build_librdkafka ;;
 	esac
 }
@@ -419,6 +462,16 @@ known()
 	esac
 }
 
+# check_languages PURPOSE...: ends the set-up before anything is fetched or built if a compiler or
+# Python is too old. A missing gcc is installed first, and tools/Makefile checks it then.
+check_languages()
+{
+	if [[ " $* " =~ \ (tools|install|unit)\  ]] && command -v "${CC:-gcc}" >/dev/null; then
+		"$KB_TOP/tools/build/compiler"
+	fi
+	[[ " $* " != *" python "* ]] || kb_has_python || find_python >/dev/null
+}
+
 main()
 {
 	local purpose part suites='' packages=() purposes=()
@@ -437,6 +490,7 @@ main()
 			packages+=($(packages_for "$part" || true))
 		done
 	done
+	check_languages "${purposes[@]}"
 	if [ -n "$suites" ] && kb_has_apt; then
 		# Start the longest build while other packages are installed. A suite that needs
 		# this kernel waits for it, and builds it again if this build fails.

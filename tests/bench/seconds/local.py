@@ -3,7 +3,6 @@
 import functools
 import json
 import os
-import subprocess
 import sys
 
 from bench_lib import TOP, call
@@ -15,8 +14,7 @@ from timed.servers import DATA, Server
 from timed.topics import topic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# Debian's confluent-kafka belongs to this interpreter.
-PYTHON = "/usr/bin/python3"
+PYTHON = sys.executable
 PYTHON_PARTITIONS = 100
 
 
@@ -45,12 +43,7 @@ def cheap_clock(stage: Stage) -> str:
 
 def pythons(stage: Stage) -> list[Contender]:
     ways: list[tuple[str, Server, str]] = [(stage.kbroker.name, stage.kbroker, "package")]
-    if subprocess.run([PYTHON, "-c", "import confluent_kafka"], capture_output=True,
-                      check=False).returncode:
-        print("confluent-kafka is left out: it needs python3-confluent-kafka", file=sys.stderr)
-    else:
-        ways += [(f"confluent-kafka to {each.name}", each, "confluent")
-                 for each in stage.brokers()]
+    ways += [(f"confluent-kafka to {each.name}", each, "confluent") for each in stage.brokers()]
     preload = cheap_clock(stage)
     return [Contender(name, functools.partial(write, stage, server, how, PYTHON_PARTITIONS,
                                               preload), server)

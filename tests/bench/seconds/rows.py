@@ -28,7 +28,7 @@ class Row:
     """
     name: str
     title: str
-    contenders: Callable[["Stage"], list[Contender]]
+    contenders: Callable[[Stage], list[Contender]]
     nodes: int = 1
     rate: int = 0
     seconds: float = 30

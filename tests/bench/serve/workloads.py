@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import json
+import sys
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -16,13 +17,12 @@ from timed.clients import (LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in
                            run_marked)
 from timed.results import Figures
 from timed.rounds import Run
-from timed.servers import CACHE, CERTIFICATE, Server
+from timed.servers import CERTIFICATE, Server
 from timed.topics import create_topic, delete_topic
 from timed.usage import wait_until_idle, write_back
 from timing import beside_deletion, throughput
 from wire import MIB, Fetcher, Writer, connect
 
-CONFLUENT = f"{CACHE}/confluent-kafka"
 CONFLUENT_PARTITIONS = 6
 # These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
 SMALL_MIB, LARGE_MIB = 64, 512
@@ -111,8 +111,7 @@ def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
 
 def confluent(server: Server, verb: str, topic: str, *numbers: int) -> Figures:
     meter, output = run_marked(server, [
-        "env", f"PYTHONPATH={CONFLUENT}", "/usr/bin/python3",
-        f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(), topic,
+        sys.executable, f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(), topic,
         *map(str, numbers)])
     return meter.add_to(json.loads(output))
 

@@ -103,7 +103,7 @@ class Server(Processes):
     def wait_until_started(self) -> None:
         raise NotImplementedError
 
-    def members(self) -> Sequence["Server"]:
+    def members(self) -> Sequence[Server]:
         """The nodes of a cluster whose processes can be told apart, or else the server itself"""
         return [self]
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 240
 """Kafka clients create a compacted topic and read it while and after the log is compacted."""

@@ -1,7 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 240
-"""python3-confluent-kafka (librdkafka): codecs, idempotence, admin, transactions."""
+"""confluent-kafka (librdkafka): codecs, idempotence, admin, transactions."""
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition

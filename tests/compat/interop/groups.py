@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 600
 """Consumer groups with kafkajs, kafka-python, confluent-kafka and kcat: members join, leave and are

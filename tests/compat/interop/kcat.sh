@@ -13,7 +13,7 @@ u=$$	# names of its own, on a broker that others use
 topic "t$u" 3
 check "it lists the topic" bash -c "timeout 60 kcat -b $B -L | grep -q 'topic \"t$u\" with 3 partitions'"
 check_equal "metadata as JSON" "$(timeout 60 "${K[@]}" -L -J -t "t$u" |
-	/usr/bin/python3 -c 'import json,sys; d=json.load(sys.stdin); t=d["topics"][0]
+	python3 -c 'import json,sys; d=json.load(sys.stdin); t=d["topics"][0]
 print(len(d["brokers"]), [(p["partition"], p["leader"] == d["brokers"][0]["id"], len(p["isrs"])) for p in sorted(t["partitions"], key=lambda p: p["partition"])])')" \
 	"1 [(0, True, 1), (1, True, 1), (2, True, 1)]"
 

@@ -30,7 +30,7 @@ topic()
 	if here; then
 		topic_create "$1" --partitions "$2"
 	else
-		/usr/bin/python3 -c 'import sys; from kafka.admin import KafkaAdminClient as A, NewTopic as N
+		python3 -c 'import sys; from kafka.admin import KafkaAdminClient as A, NewTopic as N
 A(bootstrap_servers=sys.argv[1]).create_topics([N(sys.argv[2], int(sys.argv[3]), 1)])' "$B" "$1" "$2"
 	fi
 }

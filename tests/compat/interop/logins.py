@@ -34,7 +34,7 @@ def prepare() -> None:
     listen(CERTIFICATES, "--client-ca", path("ca.pem"), "--principal-rules", "RULE:^CN=(.*?),O=Example$/$1/L")
 
 
-def start(command: Sequence[str], topic: str, mechanism: str, password: str, count: int) -> "subprocess.Popen[str]":
+def start(command: Sequence[str], topic: str, mechanism: str, password: str, count: int) -> subprocess.Popen[str]:
     kbroker("topic", "create", topic)
     port = CERTIFICATES if mechanism == "SSL" else SASL
     return subprocess.Popen([*command, f"{HOST}:{port}", mechanism, "alice", password, topic, str(count)],

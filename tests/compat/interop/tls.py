@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 900
 """kcat and confluent-kafka over TLS, with each mechanism of SASL and with a certificate."""

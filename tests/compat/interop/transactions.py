@@ -1,7 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 400
-"""python3-confluent-kafka (librdkafka): transactions, their fencing, time-outs and offsets."""
+"""confluent-kafka (librdkafka): transactions, their fencing, time-outs and offsets."""
 import random
 import time
 

@@ -23,7 +23,7 @@ TLS, KEYCLOAK = HOME / "tls", HOME / "keycloak"
 # The test gives this address to the loopback device of its own network.
 NAME, ADDRESS = "sso.example.org", "192.0.2.1"
 SERVER, PORT, TOKEN_SECONDS = f"https://{NAME}:8443", 9099, 20
-ENV = {"PATH": f"{WORK}/bin:{KEYCLOAK}/bin:{os.environ['PATH']}", "PYTHONPATH": f"{FILES}/python",
+ENV = {"PATH": f"{WORK}/bin:{KEYCLOAK}/bin:{WORK}/python/bin:{os.environ['PATH']}",
        "KC_OPTS": f"-Duser.home={HOME} -XX:TieredStopAtLevel=1",
        "KBROKER_SERVE_DATA": f"{HOME}/data"}
 
@@ -133,7 +133,7 @@ def outlast(clients, name):
 
 def sessions(first):
     admin("PUT", accessTokenLifespan=TOKEN_SECONDS)
-    clients = (Client("librdkafka", LIBRDKAFKA, f"/usr/bin/python3 {HERE}/echo.py"),
+    clients = (Client("librdkafka", LIBRDKAFKA, f"python3 {HERE}/echo.py"),
                Client("Java", JAVA, f"{JVM}java -cp '{FILES}/*' {HERE}/Echo.java"))
     for client in clients:
         client.echo()

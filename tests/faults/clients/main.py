@@ -2,22 +2,17 @@
 """Kafka's clients keep running while a cluster restarts, crashes and is cut apart."""
 import argparse
 import itertools
-import os
 import random
 import shutil
-import sys
 import time
 
-# Only Debian's Python has confluent-kafka and snappy.
-if sys.executable != "/usr/bin/python3":
-    os.execv("/usr/bin/python3", ("/usr/bin/python3", "-B", *sys.argv))
-import programs  # noqa: E402
-import stored  # noqa: E402
-from cluster import FAULTS, KILLS, Cluster, tell  # noqa: E402
-from ledger import PARTITIONS, RECORDS, TRANSACTIONS, Ledger, Streams, Writer  # noqa: E402
-from serve_lib import BUILD, run  # noqa: E402
-from tap import diag, say  # noqa: E402
-from waits import comes_true  # noqa: E402
+import programs
+import stored
+from cluster import FAULTS, KILLS, Cluster, tell
+from ledger import PARTITIONS, RECORDS, TRANSACTIONS, Ledger, Streams, Writer
+from serve_lib import BUILD, run
+from tap import diag, say
+from waits import comes_true
 
 TOPICS = RECORDS, TRANSACTIONS, "streams-at-least-once", "streams-exactly-once"
 # The longest outage of a node in the first round, and in later ones. The latter outlasts the

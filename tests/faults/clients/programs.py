@@ -14,15 +14,14 @@ BUILT, CACHE = BUILD / "fault-clients", Path(os.environ["KB_CACHE"])
 
 
 class Program:
-    def __init__(self, name, command, accounts, env=None):
-        self.name, self.command, self.accounts, self.env = name, command, accounts, env or {}
+    def __init__(self, name, command, accounts):
+        self.name, self.command, self.accounts = name, command, accounts
         self.process = None
 
     def start(self, ledger, logs):
         with open(logs / f"{self.name}.log", "w") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stderr=log,
-                                            stdout=subprocess.PIPE, text=True,
-                                            env=os.environ | self.env)
+                                            stdout=subprocess.PIPE, text=True)
         threading.Thread(target=self.listen, args=(ledger, logs), daemon=True).start()
 
     def listen(self, ledger, logs):
@@ -53,10 +52,8 @@ def java(servers):
 
 
 def rdkafka(servers):
-    """Without the version that pip has fetched, Python finds the distribution's."""
     return Program("rdkafka", (sys.executable, Path(__file__).with_name("rdkafka.py"), servers),
-                   (Producer("rdkafka-producer"), Group("rdkafka-consumer")),
-                   {"PYTHONPATH": str(CACHE / "confluent-kafka")})
+                   (Producer("rdkafka-producer"), Group("rdkafka-consumer")))
 
 
 def franz(servers):

@@ -101,8 +101,7 @@ class Standalone(BrokerSite):
             topics.add("gone")
         elif kind.name == "journal-marker":
             topics.add("orders")
-        elif kind.name.startswith("journal") and not (
-                self.cell.damage in ("bit-start", "bit-middle", "unreadable")):
+        elif kind.name.startswith("journal") and self.cell.damage not in ("bit-start", "bit-middle", "unreadable"):
             topics.update(BUSY)
         return topics
 

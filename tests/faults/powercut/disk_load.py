@@ -68,7 +68,7 @@ class Load:
         if not comes_true(lambda: not any(thread.is_alive() for thread in self.threads), 120):
             raise RuntimeError(f"a writer of {self.topic} does not end")
 
-    def __enter__(self) -> "Load":
+    def __enter__(self) -> Load:
         return self
 
     def __exit__(self, *_: object) -> None:

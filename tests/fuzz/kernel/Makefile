@@ -6,9 +6,10 @@ TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../../..)
 HERE	:= $(TOP)/tests/fuzz/kernel
 KBROKER_BUILD ?= $(TOP)/build
 BUILD	:= $(abspath $(KBROKER_BUILD))/fuzz-kernel
-CLANG	?= clang
+include $(TOP)/tools/build/c.mk
+CLANG	?= clang-22
 
-FLAGS	:= -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter \
+FLAGS	:= -O1 -g $(DIALECT) -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter \
 	-Wno-missing-field-initializers -Werror -MMD -MP \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(BUILD)
 LIBS	:= $(shell pkg-config --libs zlib liblz4 libzstd nettle)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""For the tests of mirrors: a Kafka or a kbroker as confluent-kafka sees it, so it needs /usr/bin/python3."""
+"""For the tests of mirrors: a Kafka or a kbroker as confluent-kafka sees it."""
 import collections
 import ctypes
 import time

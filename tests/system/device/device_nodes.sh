@@ -79,7 +79,7 @@ for path in sys.argv[1:]:
     except OSError as error:
         print(errno.errorcode[error.errno])'
 check_equal "N7c: access mode 3 is no way around it" \
-	"$(setpriv --reuid 4 --regid 4 --clear-groups /usr/bin/python3 -c "$mode_3" /run/kbnode)" EINVAL
+	"$(setpriv --reuid 4 --regid 4 --clear-groups python3 -c "$mode_3" /run/kbnode)" EINVAL
 check_equal "N7c: it opens no node, no directory, and no open device again" \
 	"$(python3 -c "$mode_3" $D/t/{0,all,@g,+q} /proc/self/fd/7 $D/t $D 7<$D/t/0 | xargs)" \
 	"EINVAL EINVAL EROFS EINVAL EINVAL EISDIR EISDIR"

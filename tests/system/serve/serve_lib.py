@@ -20,8 +20,8 @@ HOME, TMP = WORK / "home", WORK / "tmp"
 UID = HOME.stat().st_uid
 AS_USER = ("setpriv", "--inh-caps=-all", "--bounding-set=-all",
            *((f"--reuid={UID}", f"--regid={UID}", "--clear-groups") if UID else ()))
-ENVIRONMENT = {"PATH": f"{WORK}/bin:/usr/bin:/bin", "HOME": str(HOME), "TMPDIR": str(TMP),
-               "TERM": "xterm", "KBROKER_ACCEL": "tcg"}
+ENVIRONMENT = {"PATH": f"{WORK}/bin:{WORK}/python/bin:/usr/bin:/bin", "HOME": str(HOME),
+               "TMPDIR": str(TMP), "TERM": "xterm", "KBROKER_ACCEL": "tcg"}
 QEMU = bool(os.environ.get("SERVE_GUEST"))
 # The host's programs do not run in such a guest.
 FOREIGN = os.environ.get("SERVE_GUEST") == "arm64"

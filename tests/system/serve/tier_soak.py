@@ -13,25 +13,20 @@ import random
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 import zlib
 from pathlib import Path
 
+from confluent_kafka import Producer
 from listener_client import Connection
 from minio_lib import MISSING, Minio
 from s3_lib import write_config
 from serve_lib import MIB, PATIENCE, UID, WORK, run, spawn
 from tap import diag, equal, skip_all
 from tier_client import EARLIEST_LOCAL, list_offset
+from tier_forks import Site, standalone
 from waits import wait_for
-
-# Only Debian's Python has confluent-kafka.
-if sys.executable != "/usr/bin/python3":
-    os.execv("/usr/bin/python3", ("/usr/bin/python3", "-B", *sys.argv))
-from confluent_kafka import Producer  # noqa: E402
-from tier_forks import Site, standalone  # noqa: E402
 
 CACHE = Path(os.environ["KB_CACHE"])
 PORTS = 9092, 9093, 9094

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "completion_script.h"
 #include "kbroker.h"
 #include "kernel/nl.h"
 
@@ -282,9 +281,13 @@ static int cmd_words(int argc, char **argv)
 
 static int cmd_bash(int argc, char **argv)
 {
+	static const unsigned char script[] = {
+#embed "../../completion/kbroker.bash"
+	};
+
 	(void)argc;
 	(void)argv;
-	fputs(kb_completion_script, stdout);
+	fwrite(script, 1, sizeof(script), stdout);
 	return kb_out_check();
 }
 

@@ -19,10 +19,10 @@
 #include "host/host_side.h"
 #include "kbroker.h"
 #include "kernel/objects.h"
+#include "web/assets.h"
 #include "web/browse.h"
 #include "web/library.h"
 #include "web/web.h"
-#include "web_files.h"
 
 #define LOG_IN_SERVED \
 	"log in with the token; 'kbroker-serve status' prints it, unless you supplied your own\n"
@@ -459,6 +459,7 @@ static const struct {
 
 static enum MHD_Result answer(const struct request *req, const char *url, const char *method)
 {
+	const struct kb_web_asset *asset;
 	size_t i;
 
 	if (!kb_web_host_allowed(req->server->access, &req->client))
@@ -470,10 +471,9 @@ static enum MHD_Result answer(const struct request *req, const char *url, const 
 		return refuse(req, MHD_HTTP_METHOD_NOT_ALLOWED, "this server is read-only\n");
 	if (!strcmp(url, "/metrics"))
 		return send_metrics(req);
-	for (i = 0; i < ARRAY_SIZE(kb_web_files); i++)
-		if (!strcmp(url, kb_web_files[i].url))
-			return send_fixed(req, MHD_HTTP_OK, kb_web_files[i].type, kb_web_files[i].text,
-					  kb_web_files[i].len);
+	asset = kb_web_asset_find(url);
+	if (asset)
+		return send_fixed(req, MHD_HTTP_OK, asset->type, asset->text, asset->len);
 	if (!kb_web_has_token(req->server->access, &req->client))
 		return refuse(req, MHD_HTTP_UNAUTHORIZED, kb.via ?
 			      LOG_IN_SERVED : "log in with the token\n");

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Clients that tests/compat/interop does not have: aiokafka, franz-go and sarama each produce in every codec,
 consume half as a member of a group, and go on there as another member. Then each reads what the others
@@ -9,7 +9,7 @@ import subprocess
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from programs import BOOTSTRAP, CACHE, HERE, UNIQUE, Programs, run
+from programs import BOOTSTRAP, HERE, UNIQUE, Programs, run
 from tap import equal, say
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -19,9 +19,7 @@ TOTAL = EACH * len(CODECS)
 
 def fetched(programs):
     """The command of each client, without those that can't be had here"""
-    clients = {}
-    if os.path.exists(f"{CACHE}/python/aiokafka"):
-        clients["aiokafka"] = ["/usr/bin/python3", f"{HERE}/asyncio_client.py"]
+    clients = {"aiokafka": ["python3", f"{HERE}/asyncio_client.py"]}
     for name, package in ("franz-go", "franz"), ("sarama", "sarama"):
         try:
             subprocess.run(["go", "build", "-o", programs.dir, f"./{package}"], cwd=f"{HERE}/go", check=True, timeout=300)
@@ -34,7 +32,7 @@ def fetched(programs):
 def call(command, topic, *words):
     """What it prints; None and a complaint if it fails."""
     done = subprocess.run([*command, BOOTSTRAP, topic, *map(str, words)], capture_output=True, text=True,
-                          env={**os.environ, "PYTHONPATH": f"{CACHE}/python"}, timeout=120, check=False)
+                          timeout=120, check=False)
     if done.returncode:
         say(False, f"{os.path.basename(command[-1])}: {words[0]}", done.stderr)
         return []

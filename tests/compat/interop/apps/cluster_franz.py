@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """franz-go's own test of transactions, with three brokers. Three groups pass records from topic to topic in
 transactions while their members come and go, with each assignor of the old and the new group protocol.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A Kafka Streams application with three replicas starts while one of three nodes is down. It
 counts words exactly once through a rolling restart, and after its transactional ids have expired.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Kafka Connect copies the lines of a file through a topic into another file. Workers restart, die and
 replace each other, and the broker restarts. All that Connect knows is in three compacted topics.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Debezium, in Kafka Connect, copies a table of PostgreSQL and each change to it into a compacted topic.
 The worker and the broker restart meanwhile. In the end the topic has the table, row by row.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Karapace, a schema registry, keeps schemas in a compacted topic and elects its primary as a group. It
 finds them again after it was killed, since it has no other storage. Skipped unless it is installed.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Kafka's Java producer uses transaction.version 2: it commits, aborts, is fenced and runs out of time."""
 import subprocess

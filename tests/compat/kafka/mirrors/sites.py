@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Two sites for the tests of mirrors: Apache Kafka on this machine, and kbroker in the user-mode kernel, with a
-link between them that can be cut. A test needs /usr/bin/python3, and ends with run(main).
+link between them that can be cut. A test ends with run(main).
 
 The test reaches both brokers directly, at their "bootstrap". Programs in the machine reach Kafka over the link, at
 FAR, FAR_SASL (TLS, with PLAIN or SCRAM-SHA-256 for USER and PASSWORD) and FAR_TLS (TLS with a client's certificate).

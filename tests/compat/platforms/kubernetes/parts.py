@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """parts.py [PART]...: the checks that run beside the Kubernetes of "cluster". Prints TAP."""
 import os
@@ -9,7 +9,7 @@ from pathlib import Path
 CACHE = os.environ["KBROKER_CACHE"]
 os.environ["KBROKER_RCLONE"] = f"{CACHE}/rclone/bin/rclone"
 sys.dont_write_bytecode = True
-sys.path[1:1] = str(Path(__file__).resolve().parents[3] / "lib/python"), f"{CACHE}/confluent-kafka"
+sys.path.insert(1, str(Path(__file__).resolve().parents[3] / "lib/python"))
 import changes  # noqa: E402
 import secured  # noqa: E402
 from kube_lib import Logs, Release  # noqa: E402

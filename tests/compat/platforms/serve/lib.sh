@@ -7,6 +7,7 @@ set -uo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../../../tools/build/common.sh"
 . "$KB_TOP/tests/lib/tap.sh"
 
+[ ! -d /opt/python-environment ] || PATH=/opt/python-environment/bin:$PATH
 packages=$KB_BUILD/serve-packages
 round_trip='echo hello >/dev/kbroker/t/0 && cat /dev/kbroker/t/all.now'
 

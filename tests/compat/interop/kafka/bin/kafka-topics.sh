@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Replaces Kafka's command of this name (KAFKA_PATH) for librdkafka's tests, with the admin API."""
 import argparse
