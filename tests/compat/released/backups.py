@@ -11,7 +11,7 @@ from backup_lib import PLACE, as_json, ends_with, fresh_broker, objects
 from content import OPEN, backups, content, differences
 import device_lib
 from device_lib import DIR, kbroker
-from opened import hour_later, of_kind, released_command, unpack
+from opened import hour_later, of_kind, unpack
 import pending
 from queue_lib import remaining, values_of
 from queue_view_lib import shows
@@ -47,8 +47,9 @@ def restorable(lines):
             if line.split(" ", 1)[0] in RESTORED and not line.startswith("topic __")]
 
 
-def verified(ask, key):
-    return [each["whole"] for each in json.loads(ask("backup", "verify", PLACE, *key, "--json"))]
+def verified(key):
+    results = json.loads(kbroker("backup", "verify", PLACE, *key, "--json"))
+    return [each["whole"] for each in results]
 
 
 def restore(name, wanted, *options):
@@ -92,7 +93,7 @@ def test(version, fixture, wanted):
         needs_key()
     listed = [" ".join(words) for words in of_kind(lines, "backup")]
     equal("both backups are listed", backups(kbroker, PLACE, *key), listed)
-    equal("and are whole", verified(kbroker, key), [True] * 2)
+    equal("and are whole", verified(key), [True] * 2)
 
     kbroker("broker", "start", "--dir", DIR)
     with open("/dev/kbroker/lines/0", "wb") as device:
@@ -103,8 +104,7 @@ def test(version, fixture, wanted):
     # The transactions that have timed out may have been aborted by now.
     grown = [name for name in (names[path.split("/")[-3]] for path in set(objects()) - before) if not name.startswith(f"{OPEN}expired")]
     equal("the next backup only adds the new record", (before - set(objects()), grown, len(added)), (set(), ["lines"], 1))
-    equal("all three are whole", verified(kbroker, key), [True] * 3)
-    equal("also for the released command", verified(released_command(version), key), [True] * 3)
+    equal("all three are whole", verified(key), [True] * 3)
 
     restore("the second backup restores everything", wanted, *key, "--backup", listed[1].split()[0])
     queues_go_on(version, wanted)

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
+# needs: build-released
 """Programs of released versions work with the current module: the command, programs that
 were linked with libkbroker, and netlink clients that were compiled with the old header.
 """
@@ -11,7 +13,7 @@ import subprocess
 from device_lib import DIR, run, topic
 import nlclient
 from tap import equal, results, say
-from versions import VERSIONS, built
+from versions import PEERS, built
 
 
 class Version:
@@ -86,7 +88,7 @@ def netlink(version):
 
 
 def main():
-    for name in VERSIONS:
+    for name in PEERS:
         print(f"# version {name}")
         for test in netlink, commands, libraries:
             test(Version(name))

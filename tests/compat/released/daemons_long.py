@@ -1,24 +1,25 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# needs: build-released
 # timeout: 600
 """Released daemons with the current module, replaced by current ones one node after the other
 while clients write: both versions decide together meanwhile. They are the last release's, unless
-KBROKER_RELEASED_VERSION names another folder, such as 1 for 0.1.0.
+KBROKER_RELEASED_VERSION names another folder of build/released.
 """
 import os
 import signal
 
 import cluster_nodes
 from tap import say
-from versions import VERSIONS, built
+from versions import PEERS, built
 from waits import comes_true
 
 PARTITIONS = 3
 
 
 def begin():
-    version = os.environ.get("KBROKER_RELEASED_VERSION", VERSIONS[0])
+    version = os.environ.get("KBROKER_RELEASED_VERSION", PEERS[0])
     cluster_nodes.Node.program = f"{built(version)}/tools/kbrokerd"
     return cluster_nodes.cluster()
 

@@ -9,6 +9,7 @@ import sys
 
 from content import PASSWORD, connect, content, level
 from opened import DENIED, committed_values, compare, go_on, of_kind, undelete, unpack
+import replay
 from sasl_lib import authenticate, produced, try_login
 from serve_lib import PATIENCE, UID, Broker, ends, run, sh
 from served import DISK, Launchers, Machine, disks, offload
@@ -87,6 +88,8 @@ def own_configs(ask):
 def test(version, fixture):
     name = f"{version}/{fixture}"
     wanted = unpack(version, fixture, name, "--no-same-owner")
+    if of_kind(wanted, "level"):
+        replay.check(version, fixture, name)
     sh("chown", "-R", f"{UID}:{UID}", name)
     start = Launchers if fixture == "serve-launchers" else Machine
     variables = [config for config, in of_kind(wanted, "variable")]

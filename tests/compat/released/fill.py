@@ -5,10 +5,13 @@ the power; and pack the directories into OUT, with a text of what is in them. Th
 stopped also leaves its backups, plain and encrypted. "fill.py OUT mirrors stopped" packs two
 brokers and the files of the mirrors between them, and "fill.py OUT history stopped" a broker with
 the histories of its topics. "fill.py OUT tier plain|encrypted" packs a broker with its store after
-a power cut. Run by tests/compat/released/make.
+a power cut. "fill.py OUT cluster behind" packs a stopped cluster that is one level below the
+highest, and "raised" one whose controller log has the raise from there after its last snapshot.
+Run by tests/compat/released/make.
 """
 import fcntl
 import glob
+import itertools
 import os
 import shutil
 import signal
@@ -20,7 +23,9 @@ import time
 from backup_lib import PLACE
 from backups import options_of
 import cluster_nodes
+from config_client import SET, TOPIC, Configs
 from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
+import copying
 from device_lib import DIR, batch, kbroker, set_acks
 import histories
 from hold_lib import options as config_options
@@ -31,6 +36,7 @@ import pending
 from queue_lib import ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, dead_letters
 import stores
 import txn_client
+from versions import highest_level
 from waits import comes_true, wait_for
 from words_lib import answer as answer_job
 
@@ -246,6 +252,9 @@ class Filler:
         self.ask("acl", "add", "alice", "write", "topic:secret")
         self.ask("acl", "add", "bob", "read", "topic:hidden*", "--deny", "--host", "127.0.0.9")
         self.ask("quota", "set", "--user", "alice", "--producer-byte-rate", "10M")
+        # This is the principal of a Unix user that has no mapping.
+        self.ask("acl", "add", "User:unix:4002", "write", "transactional-id:local")
+        self.ask("quota", "set", "--user", "unix:4002", "--consumer-byte-rate", "7M")
         self.ask("quota", "set", "--cgroup", "/importer", "--consumer-byte-rate", "5M")
         self.ask("broker", "alter", *everywhere, "--config", "authorizer.class.name=StandardAuthorizer",
                  "--config", "allow.everyone.if.no.acl.found=true")
@@ -311,11 +320,10 @@ def pack(out, name, directory, wanted, scratch=DISK):
 
 
 def back_up():
-    # The open transactions belong to the fixture. Versions up to 0.4.0 never wait for them.
-    hurry = {"--ignore-transactions"} & set(kbroker("backup", "--help").split())
     for name, lines in PLACES.items():
         key, topics = options_of(lines)
-        kbroker("backup", f"{DISK}/{name}", *key, *topics, *hurry)
+        # The open transactions belong to the fixture.
+        kbroker("backup", f"{DISK}/{name}", *key, *topics, "--ignore-transactions")
 
 
 def fill_alone(out, end):
@@ -325,6 +333,7 @@ def fill_alone(out, end):
             *(word for config in CONFIGS for word in ("--config", config)))
     filler = Filler(kbroker, "/dev/kbroker", lambda topic, partition: ("127.0.0.1", 9092), alone(kbroker))
     filler.fill()
+    copying.fill(filler)
     if end == "stopped":
         back_up()
     filler.again()
@@ -361,6 +370,21 @@ def agreed(nodes):
     return found[0]
 
 
+def snapshots():
+    return sorted(glob.glob(f"{cluster_nodes.ROOT}/daemon*/raft/snapshot-*.meta"))
+
+
+def force_snapshots(nodes):
+    """Change a config until each daemon has taken a snapshot of its log."""
+    conn = connect((nodes[0].address, cluster_nodes.PORT), Configs)
+    for size in itertools.count(10 ** 9):
+        if len(set(map(os.path.dirname, snapshots()))) == len(nodes):
+            break
+        if conn.alter((TOPIC, "changed"), SET, "retention.bytes", str(size)):
+            raise RuntimeError(f"the config is refused: {conn.message}")
+    conn.close()
+
+
 def fill_cluster(out, end):
     def main(nodes):
         for node in nodes:
@@ -373,6 +397,13 @@ def fill_cluster(out, end):
 
         filler = Filler(nodes[0].run, f"/dev/{nodes[0].name}", leader, nodes)
         filler.fill("--all-brokers")
+        if end != "cut":
+            force_snapshots(nodes)
+        taken = snapshots()
+        if end == "raised":
+            cluster_nodes.upgrade(nodes)
+        if end != "behind":
+            copying.fill(filler)
         for path in glob.glob(f"{cluster_nodes.ROOT}/daemon*/*"):
             sync(path)  # "kbroker cluster init" does it, unlike the selftests
         if end == "cut":
@@ -388,8 +419,12 @@ def fill_cluster(out, end):
         filler.close()
         if end == "cut":
             boot(filler.journaled)
+        if snapshots() != taken:
+            raise RuntimeError("a daemon has taken a later snapshot")
         pack(out, f"cluster-{end}", cluster_nodes.ROOT, wanted)
-    cluster_nodes.run(main, diverges="all brokers have stopped")
+
+    start = {"level": highest_level() - 1} if end in ("behind", "raised") else {}
+    cluster_nodes.run(main, diverges="all brokers have stopped", **start)
 
 
 def fill_mirrors(out, _):

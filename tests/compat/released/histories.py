@@ -15,7 +15,7 @@ from content import committed
 from device_lib import DEV, kbroker, run, topic
 from history_lib import YEAR, Place, add, numbered, trim
 from hold_lib import GROUPS, ranges
-from opened import hour_later, of_kind, released_command, unpack
+from opened import hour_later, of_kind, unpack
 from tap import equal, say
 
 BROKER, HOLD = f"{PLACE}/broker", "far"
@@ -31,8 +31,8 @@ def lines_of(place, output):
     return sorted(f"{place.name} {json.dumps(json.loads(line))}" for line in output.splitlines())
 
 
-def read(place, ask, *options):
-    return lines_of(place, ask(*place.consume("--exit", "--json", *options)))
+def read(place):
+    return lines_of(place, kbroker(*place.consume("--exit", "--json")))
 
 
 def move(place, *options):
@@ -110,7 +110,7 @@ def fill(pack):
     run(main)
 
 
-def go_on(version, place, wanted):
+def go_on(place, wanted):
     name, verify = place.name, ("backup", "verify", place.path, *place.options)
     records = [line for line in wanted if line.startswith(f"{name} ")]
     say(len(records) > BACKUPS and all(start == end for start, end in ranges(name)) and
@@ -120,10 +120,10 @@ def go_on(version, place, wanted):
     found = settings(place)
     equal(f"{name}: the history has its settings", {key: found.get(key) for key in saved}, saved)
     ends_with(f"{name}: it is whole", 0, verify, "history: whole")
-    equal(f"{name}: all its records are read", read(place, kbroker), records)
+    equal(f"{name}: all its records are read", read(place), records)
 
     add(name, ["written now"])
-    continued = read(place, kbroker)
+    continued = read(place)
     records = sorted(records + move(place))
     equal(f"{name}: a reader continues in the log", continued, records)
     place.save()
@@ -131,8 +131,7 @@ def go_on(version, place, wanted):
     equal(f"{name}: the next backups continue its extents", place.extents(),
           [(0, end) for _, end in ranges(name)])
     ends_with(f"{name}: it is whole after a prune", 0, verify, "history: whole")
-    equal(f"{name}: and has the records of both versions", read(place, kbroker), records)
-    equal(f"{name}: also for the released command", read(place, released_command(version)), records)
+    equal(f"{name}: and has the records of both versions", read(place), records)
 
 
 def keeps_losses(wanted):
@@ -164,7 +163,7 @@ def run_histories(version):
             kbroker("broker", "start", "--dir", BROKER)
             holds("the hold is at the end of what was saved", BACKUPS)
             for place in places():
-                go_on(version, place, wanted)
+                go_on(place, wanted)
             holds("the hold has moved on", BACKUPS + 1)
             if of_kind(wanted, "loss"):
                 keeps_losses(wanted)

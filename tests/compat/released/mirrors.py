@@ -13,7 +13,6 @@ from follow_lib import Mirror, Side
 from forward_lib import HUB_DIR, STATE, TARGET, processes, run_with_hub, start_hub
 from opened import hour_later, of_kind, unpack
 from tap import equal, say
-from versions import built
 from waits import comes_true, wait_for
 
 NAMES = "follower", "forwarder"
@@ -96,7 +95,7 @@ def fill(pack):
     run_with_hub(main)
 
 
-def go_on(version, wanted):
+def go_on(wanted):
     kbroker("broker", "start", "--dir", DIR)
     start_hub()
     equal("both saved mirrors are listed", sorted((each["mirror"], each["state"]) for each in here.json("mirror", "list")),
@@ -117,17 +116,10 @@ def go_on(version, wanted):
         say(comes_true(lambda: here.committed(HOLDER) == 20), "its hold moves on")
     stop(mirrors)
 
-    write(range(20, 25))
-    path = os.environ["PATH"]
-    os.environ["PATH"] = f"{built(version)}/tools:{path}"
-    mirrors = start()
-    os.environ["PATH"] = path
-    arrive("the released programs with the current module", 25, mirrors)
-    stop(mirrors)
-
     here.run("mirror", "promote", "in", "--timeout", "120s")
     here.write("in", ["own"])
-    equal("the promoted topic takes a record", here.run("consume", "in", "--offset", "-2", "--exit").split(), ["24", "own"])
+    equal("the promoted topic takes a record",
+          here.run("consume", "in", "--offset", "-2", "--exit").split(), ["19", "own"])
 
 
 def run_mirrors(version):
@@ -140,7 +132,7 @@ def run_mirrors(version):
                 os.makedirs(path)
                 subprocess.run(("cp", "-aT", f"{PACKED}/{name}", path), check=True)
             with hour_later(wanted):
-                go_on(version, wanted)
+                go_on(wanted)
         finally:
             shutil.rmtree(PACKED)
             follow_lib.remove_files()

@@ -6,7 +6,6 @@ import contextlib
 import json
 import os
 import shutil
-import signal
 import subprocess
 import time
 
@@ -14,6 +13,7 @@ from adopt_lib import Machine
 import cluster_nodes
 from content import (FAR_FUTURE_MS, OPEN, PASSWORD, alone, broker_configs, connect, content,
                      coordinator, differences, level)
+import copying
 import device_lib
 from device_lib import DIR, batch, kbroker
 import holds
@@ -21,10 +21,11 @@ import journal
 import pending
 from queue_lib import Worker, brief, dead_letters, put, remaining
 from queue_view_lib import shows
+import replay
 from sasl_lib import authenticate, produced, try_login
 from tap import equal, say
 import txn_client
-from versions import HERE, built, highest_level
+from versions import HERE, highest_level
 from waits import comes_true, wait_for
 
 DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
@@ -44,12 +45,6 @@ def unpack(version, name, directory, *options):
     for values in of_kind(wanted, "journal"):
         journal.check(name, directory, values, wanted)
     return wanted
-
-
-def released_command(version):
-    """The command of that version, as content() takes it"""
-    return lambda *argv: subprocess.run((f"{built(version)}/tools/kbroker", *argv),
-                                        check=True, text=True, stdout=subprocess.PIPE).stdout
 
 
 def of_kind(wanted, kind):
@@ -167,6 +162,8 @@ def work_off(name, wanted, ask, devices):
         pending.go_on(name, ask, devices, times)
     if of_kind(wanted, f"topic {holds.TOPIC}"):
         holds.go_on(name, ask, devices)
+    if of_kind(wanted, f"topic {copying.JOB}"):
+        copying.go_on(name, devices)
 
 
 def begins_at(ask, devices, group):
@@ -224,7 +221,6 @@ def run_alone(version, name):
     def test(wanted):
         start()
         compare(f"{name}: all is there", wanted, kbroker)
-        compare(f"{name}: the released command finds it, too", wanted, released_command(version))
         kbroker("broker", "stop")
         check = subprocess.run(("kbroker", "log", "check", DIR), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         say(not check.returncode, f"{name}: after a stop the logs are well") or print("#", check.stdout.replace("\n", "\n# "))
@@ -273,19 +269,16 @@ def run_adopted(version, name):
     cluster_nodes.run(main, lambda: [Machine(1)])
 
 
-def run_cluster(version, name, rolling=False):
-    """The test of the directories of three nodes with their daemons. @rolling: the released daemons start, and are
-    replaced one after the other.
-    """
+def run_cluster(version, name):
+    """The test of the directories of three nodes with their daemons"""
     wanted, clock = [], contextlib.ExitStack()
 
     def begin():
         wanted.extend(unpack(version, name, cluster_nodes.ROOT))
+        replay.check(version, name, cluster_nodes.ROOT)
         clock.enter_context(hour_later(wanted))
         nodes = [cluster_nodes.Node(number) for number in (1, 2, 3)]
         for node in nodes:
-            if rolling:
-                node.program = f"{built(version)}/tools/kbrokerd"
             node.start_broker()
             node.start_daemon()
         return nodes
@@ -308,14 +301,6 @@ def run_cluster(version, name, rolling=False):
         for number, in of_kind(wanted, "level"):
             equal(f"{name}: the cluster has its level", level(nodes[0]), int(number))
         for node in nodes:
-            if rolling:
-                node.stop_broker()
-                node.kill_daemon(signal.SIGTERM)
-                node.program = "kbrokerd"
-                node.start_broker()
-                node.start_daemon()
-                say(comes_true(lambda: all(other.alive() == {1, 2, 3} for other in nodes)) and
-                    all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: node {node.id} is upgraded, and in sync")
             compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
 
         def leading(topic, partition):

@@ -16,10 +16,10 @@ import device_lib
 from device_lib import kbroker
 from history_lib import trim
 from hold_lib import OFTEN, options
-from opened import compare, hour_later, of_kind, released_command, unpack
+from opened import compare, hour_later, of_kind, unpack
 from s3_lib import environment
 from tap import equal, say
-from versions import TOP, built
+from versions import TOP
 from waits import wait_for
 
 sys.path.append(str(TOP / "tests/system/tier"))
@@ -34,12 +34,9 @@ KEYS = {"plain": [], "encrypted": [f"key {bytes(range(32)).hex()}"]}
 READ, REMOTE, END = 10, 40, 50
 
 
-def service(key, version=None):
+def service(key):
     """The inode of an unpacked directory is new, so a fixed identity keeps it the store's owner."""
-    env = environment(PLACE, KBROKER_TIER_IDENTITY="the fixture's disk")
-    if version:
-        env["PATH"] = f"{built(version)}/tools:{env['PATH']}"
-    return Service(*key, env=env)
+    return Service(*key, env=environment(PLACE, KBROKER_TIER_IDENTITY="the fixture's disk"))
 
 
 def tiers(*key):
@@ -132,13 +129,13 @@ def read_back(wanted, key):
     equal("a deleted topic comes back with its tier", cat(device("gone")), lines(0, 10))
 
 
-def upload(who, key):
+def upload(key):
     before = files(f"{STORE}/_tier", "*.log")
     offload("both", 10)
-    equal(f"{who} uploads, and reads all objects",
+    equal("the current service uploads, and reads all objects",
           cat(device("both")), lines(0, offsets("both").log_end))
     say(before.items() < files(f"{STORE}/_tier", "*.log").items(), "it only adds objects")
-    is_whole(f"after {who}", key)
+    is_whole("after the upload", key)
 
 
 def replace_broker(wanted, key):
@@ -159,7 +156,7 @@ def replace_broker(wanted, key):
     equal("as the new owner, it continues that tier", cat(device("trimmed")), lines(13, 30))
 
 
-def test(version, wanted):
+def test(wanted):
     key = options_of(wanted)[0]
     if of_kind(wanted, "key"):
         needs_key()
@@ -168,22 +165,7 @@ def test(version, wanted):
     read_back(wanted, key)
     # After an hour without power, retention by time waits in case the clock is wrong.
     tier_lib.alter("both", "local.retention.ms=1", "local.retention.bytes=0")
-    current.stop()
-    released = service(key, version)
-    upload("the released service", key)
-    say(os.path.samefile(f"/proc/{released.process.pid}/exe", f"{built(version)}/tools/kbroker"),
-        "it is the released program")
-    say(released_command(version)("tier", "verify", *key), "the released command verifies it, too")
-    released.stop()
-    current.start()
-    upload("the current service", key)
-    current.stop()
-    # The released service cannot read the new objects, but what it uploads must not be lost.
-    released.start()
-    offload("both", 10)
-    released.stop()
-    current.start()
-    upload("the current service, after a downgrade,", key)
+    upload(key)
     current.stop()
     replace_broker(wanted, key)
 
@@ -194,5 +176,5 @@ def run_store(version, kind):
         with tier_lib.store():
             wanted = unpack(version, f"tier-{kind}", PLACE)
             with hour_later(wanted):
-                test(version, wanted)
+                test(wanted)
     device_lib.run(main)

@@ -4,10 +4,10 @@
 # kernels: 6.1
 # needs: build-released-6.1
 # timeout: 900
-"""A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
-through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.
-At the end the released module gets the directory with a journal: it replays that, or refuses it if
-it is older than 0.5.0. The last release comes first; KBROKER_RELEASED_VERSION chooses a single one.
+"""A single broker of a released version is upgraded with "kbroker upgrade", while programs write
+and read through devices and Kafka clients produce and consume. Then the current module replaces
+itself in the same way. At the end the released module gets the directory with a journal, and
+replays that. Each module in build/released has its turn; KBROKER_RELEASED_VERSION chooses one.
 """
 import errno
 import glob
@@ -173,23 +173,13 @@ def start_with(directory):
     return start.stderr if start.returncode else ""
 
 
-def version_of(directory):
-    with open(f"{directory}/source/tools/kbroker/kbroker.h", encoding="utf-8") as file:
-        return tuple(map(int, re.search(r'KB_VERSION\s+"(\d+)\.(\d+)', file.read()).groups()))
-
-
 def go_back(directory):
     with open(NODE, "wb", buffering=0) as node:
         wait_for(lambda: node.write(b"small\n") and glob.glob(f"{DIR}/devices-0/journal.*"))
     records = stored("devices")
     kbroker("broker", "stop", "--crash")
-    refusal = start_with(directory)
-    if version_of(directory) >= (0, 5):
-        equal("the released module replays the journal and removes it",
-              (refusal, glob.glob(f"{DIR}/journal.*")), ("", []))
-    else:
-        say("has version 3" in refusal, "the released module refuses a directory with a journal",
-            refusal)
+    equal("the released module replays the journal and removes it",
+          (start_with(directory), glob.glob(f"{DIR}/journal.*")), ("", []))
     kbroker("broker", "start", "--dir", DIR)
     equal("no record is lost by that", stored("devices"), records)
     kbroker("broker", "stop")

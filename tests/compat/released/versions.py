@@ -6,8 +6,9 @@ import re
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[2]
-# The newest comes first.
-VERSIONS = sorted((path.parent.name for path in HERE.glob("*/source.tar.xz")), key=int)[::-1]
+# The newest comes first. All have stored data, but only the PEERS have programs that must work.
+VERSIONS = sorted((path.name for path in HERE.iterdir() if path.name.isdecimal()), key=int)[::-1]
+PEERS = [version for version in VERSIONS if (HERE / version / "source.tar.xz").exists()]
 
 
 def built(version):
