@@ -1015,7 +1015,7 @@ static void cramped(void)
 	end();
 }
 
-static void unreachable(void)
+static void out_of_reach(void)
 {
 	begin(KBD_LEVEL, 3);
 	create("t", 12, 3, NULL);
@@ -1614,7 +1614,7 @@ const struct tap_case goals_cases[] = {
 	{ "goals: a list of moves ends when a broker in it is removed", removed_target },
 	{ "goals: two dead nodes are replaced when the operator says so", two_dead },
 	{ "goals: a rebalance that full disks have stopped says so", cramped },
-	{ "goals: a broker that cannot be reached gets no share and does not lead", unreachable },
+	{ "goals: a broker that cannot be reached gets no share and does not lead", out_of_reach },
 	{ "goals: a broker that keeps pausing does not get its leaderships back", pauses },
 	{ "drain: the return to the preferred leader waits, and a fence does not", drained_return },
 	{ "drain: commands wait for a limited time, and keep their order", drained_in_order },
