@@ -9,6 +9,7 @@
  */
 #include <ctype.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -633,9 +634,9 @@ static const char *guess_unit(int64_t n, int64_t *ms)
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(others); i++) {
-		if (n > INT64_MAX / others[i].times)
+		if (ckd_mul(ms, n, others[i].times))
 			continue;
-		*ms = n * others[i].times / others[i].by;
+		*ms /= others[i].by;
 		if (plausible(*ms))
 			return others[i].name;
 	}

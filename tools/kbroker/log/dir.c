@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,17 +20,13 @@
 /* "00000000000000004711.log" -> 4711; -1 if it is no such name */
 static int64_t offset_of(const char *name, const char *suffix)
 {
-	uint64_t val = 0;
-	int i;
+	int64_t val = 0;
 
-	for (i = 0; i < 20; i++) {
-		if (name[i] < '0' || name[i] > '9' || val > INT64_MAX / 10)
+	for (int i = 0; i < 20; i++)
+		if (name[i] < '0' || name[i] > '9' || ckd_mul(&val, val, 10) ||
+		    ckd_add(&val, val, name[i] - '0'))
 			return -1;
-		val = val * 10 + (uint64_t)(name[i] - '0');
-	}
-	if (strcmp(name + 20, suffix) || val > INT64_MAX)
-		return -1;
-	return (int64_t)val;
+	return strcmp(name + 20, suffix) ? -1 : val;
 }
 
 static void add_offset(int64_t **list, size_t *count, int64_t val)

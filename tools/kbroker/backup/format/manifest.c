@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A manifest in memory; see manifest.h. */
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -95,7 +96,7 @@ struct kb_saved_topic *kb_manifest_find(const struct kb_manifest *manifest, cons
 
 static int64_t add(int64_t a, int64_t b)
 {
-	return a > INT64_MAX - b ? INT64_MAX : a + b;
+	return ckd_add(&a, a, b) ? INT64_MAX : a;
 }
 
 void kb_saved_topic_sum(const struct kb_saved_topic *topic, int64_t *records, int64_t *bytes)
