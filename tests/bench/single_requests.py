@@ -6,9 +6,7 @@ import os
 import random
 import sys
 from collections.abc import Callable
-from compression import zstd
 
-import cramjam
 from bench_lib import TOP
 
 sys.path.insert(0, os.path.join(TOP, "tests/lib/python"))
@@ -56,14 +54,11 @@ def session_fetch(count: Count, port: int, topic: str, partitions: int, times: i
 
 def compressed_produce(count: Count, port: int, topic: str, times: int) -> dict[str, float]:
     """Instructions of a Produce with one batch of 1 or 16 records of JSON. As Java's, the frames name no size."""
-    def lz4(data: bytes) -> bytes:
-        stream = cramjam.lz4.Compressor(level=0, content_checksum=False, block_linked=False)
-        stream.compress(data)
-        return bytes(stream.finish())
-
+    import lz4.frame
+    import zstandard
     packers: dict[str, tuple[int, Callable[[bytes], bytes]]] = {
-        "none": (0, bytes), "gzip": (1, gzip_), "lz4": (3, lz4),
-        "zstd": (4, lambda data: (stream := zstd.ZstdCompressor()).compress(data) + stream.flush())}
+        "none": (0, bytes), "gzip": (1, gzip_), "lz4": (3, functools.partial(lz4.frame.compress, store_size=False, block_linked=False)),
+        "zstd": (4, lambda data: (stream := zstandard.ZstdCompressor().compressobj()).compress(data) + stream.flush())}
     writer, chance, found = Connection(("127.0.0.1", port)), random.Random(1), {}
 
     def write(data: bytes) -> None:

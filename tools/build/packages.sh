@@ -61,6 +61,7 @@ packages_for()
 	litmus)     echo debian-archive-keyring xz-utils ;;
 	s3)         echo openssl ;;	# and rclone
 	s3-servers) echo curl iproute2 util-linux ;;
+	python)     echo gcc libc6-dev ;;	# for lz4
 	kcat|interop) echo kcat ;;
 	web)        command -v chromium >/dev/null || echo chromium
 		    echo curl poppler-utils ;;
@@ -68,8 +69,8 @@ packages_for()
 	keycloak)   echo curl openssl ;;
 	apps)       [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql ;;
 	librdkafka) echo make g++ libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev ;;
-	# These need only what pip, Maven, npm or micromamba fetches.
-	python|helm|kafkajs|kafka|mirrormaker|kafka-upstream|testcontainers|fault-clients) ;;
+	# These need only what Maven, npm or micromamba fetches.
+	helm|kafkajs|kafka|mirrormaker|kafka-upstream|testcontainers|fault-clients) ;;
 	*)          return 1 ;;
 	esac
 }

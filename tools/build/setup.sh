@@ -365,7 +365,9 @@ fetch_python_arm64()
 	rm -rf "$dir"
 	quietly micromamba create -q -y -p "$dir" --platform linux-aarch64 --always-copy --no-pyc \
 		--override-channels -c conda-forge "python=$KB_PYTHON_VERSION"
-	quietly "$KB_PYTHON/bin/python3" -m pip install -r "$requirements" --only-binary :all: \
+	# pip compiles lz4, which it cannot do for another architecture.
+	grep -v '^lz4=' "$requirements" >"$dir/wheels.txt"
+	quietly "$KB_PYTHON/bin/python3" -m pip install -r "$dir/wheels.txt" --only-binary :all: \
 		--platform=manylinux_2_{17,28,34}_aarch64 --upgrade \
 		--target "$dir/lib/python$KB_PYTHON_VERSION/site-packages"
 	# An emulated machine would take minutes for it.

@@ -3,7 +3,7 @@
 import collections
 import contextlib
 
-import cramjam
+import snappy
 from device_lib import crc32c
 from listener_client import Connection, Reader, take_unsigned
 
@@ -28,7 +28,7 @@ def parse_batch(data):
         raise ValueError(f"the batch at offset {base} has a wrong checksum")
     # franz-go compresses by default.
     if attributes & COMPRESSION == SNAPPY:
-        reader = Reader(bytes(cramjam.snappy.decompress_raw(data[reader.at:])))
+        reader = Reader(snappy.uncompress(data[reader.at:]))
     for _ in range(count):
         fields = Reader(reader.bytes(take_signed(reader)))
         _, _, delta = fields.take("b"), take_signed(fields), take_signed(fields)

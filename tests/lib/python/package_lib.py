@@ -51,7 +51,9 @@ def start(program, *arguments, **environment):
     """The program is a file, so that multiprocessing can import it."""
     with tempfile.NamedTemporaryFile("w", suffix=".py", dir=SITE, delete=False) as file:
         file.write(textwrap.dedent(program))
-    return subprocess.Popen((sys.executable, "-u", file.name, *arguments), text=True,
+    # Python warns of each fork() beside threads, which some of the programs do on purpose.
+    python = sys.executable, "-u", "-W", "ignore:This process:DeprecationWarning"
+    return subprocess.Popen((*python, file.name, *arguments), text=True,
                             env=os.environ | environment, stdin=subprocess.PIPE,
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

@@ -12,8 +12,9 @@ from waits import comes_true
 POOLS = """
     import concurrent.futures, kbroker, multiprocessing, sys, threading, time
     method = sys.argv[1]
-    # Without fork(), a child opens this one while it is starting.
-    producer = kbroker.Producer(method, linger=600) if __name__ != "__main__" else None
+    # A spawned child opens this one while it is starting. A fork server would open it for itself.
+    starting = __name__ != "__main__" and method == "spawn"
+    producer = kbroker.Producer(method, linger=600) if starting else None
 
     def begin():
         global producer
