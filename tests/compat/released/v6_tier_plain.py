@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 """A broker of 0.6.0 with tiered topics in a store, after a power cut"""
 from stores import run_store
 

@@ -1,0 +1,7 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# tier: release
+"""The encrypted backups that 0.7.0 made in a directory"""
+from backups import run_backups
+
+run_backups("7", "backups-encrypted")

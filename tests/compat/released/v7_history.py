@@ -1,0 +1,6 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The histories that 0.7.0 kept are read, verified, continued and pruned."""
+from histories import run_histories
+
+run_histories("7")
