@@ -383,8 +383,6 @@ fetch_root()
 	while read -r link; do
 		ln -sfnr "$dir.new$(readlink "$link")" "$link"
 	done < <(find "$dir.new"/{usr/lib,lib*} -type l \( -lname '/lib/*' -o -lname '/usr/*' \))
-	# An emulated machine would take minutes for it.
-	[ ! -x "$dir.new/usr/bin/python3" ] || quietly /usr/bin/python3 -m compileall -q -s "$dir.new" -p / "$dir.new"/usr/lib/python3*
 	printf '%s\n' "$*" >"$dir.new/packages"
 	publish "$dir"
 }

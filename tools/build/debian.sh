@@ -29,50 +29,31 @@ deb_base()
 	fi
 )
 
-# deb_builder RELEASE: the same with all that "make deb" installs, in $KB_CACHE/debian/RELEASE-build. To
-# be called in a mount namespace of its own, as all that mounts something.
+# deb_builder RELEASE: the same with Clang and all that "make deb" installs, in
+# $KB_CACHE/debian/RELEASE-build. To be called in a mount namespace of its own, as all that mounts something.
 deb_builder()
 (
 	local base=$KB_CACHE/debian/$1 dir=$KB_CACHE/debian/$1-build log=$KB_CACHE/debootstrap-$1-build.log
 
 	exec 6>"$KB_CACHE/.debootstrap-$1.lock"
 	flock 6
-	[ ! -d "$dir" ] || return 0
+	[ ! -L "$dir/usr/bin/clang-22" ] || return 0
 	kb_say "installing what builds packages in Debian $1, into the cache"
-	rm -rf --one-file-system "$dir.new"
+	rm -rf --one-file-system "$dir" "$dir.new"
 	cp -a "$base" "$dir.new" && deb_checkout "$dir.new/checkout" &&
 		cp --remove-destination /etc/resolv.conf "$dir.new/etc/resolv.conf" && mount -t proc proc "$dir.new/proc" &&
-		deb_run "$dir.new" '. /checkout/tools/build/common.sh && . /checkout/tools/build/packages.sh &&
-			mkdir -p "$KB_CACHE" && install_missing $(packages_for tools) $(packages_for deb) &&
-			/checkout/tools/build/setup.sh daemon && apt-get clean' >"$log" 2>&1 ||
-		kb_die "that failed: see $log"
+		deb_run "$dir.new" 'apt-get -q update && apt-get -q -y install --no-install-recommends \
+			clang-22 && make -C /checkout setup-deb CC=clang-22 && apt-get clean' \
+			>"$log" 2>&1 || kb_die "that failed: see $log"
 	umount "$dir.new/proc"
 	rm -rf "$dir.new/checkout"
 	mv "$dir.new" "$dir"
 )
 
-# deb_lend DIR: gives the Debian in DIR this machine's gcc and Python, because its own are too old.
-# They are mounted read-only, and their commands are in /lent, which deb_run has in its PATH.
-deb_lend()
-{
-	local gcc python prefix
-
-	gcc=$(gcc -v 2>&1 | sed -n 's/^COLLECT_GCC=//p')
-	gcc=$(realpath "$(command -v "$gcc")") python=$(realpath "$KB_PYTHON/bin/python3")
-	for prefix in "${gcc%/bin/*}" "${python%/bin/*}"; do
-		[ "$prefix" != /usr ] || kb_skip "gcc and Python cannot be lent from /usr"
-		mkdir -p "$1$prefix" && mount --bind -o ro "$prefix" "$1$prefix" || return
-	done
-	mkdir -p "$1/lent" && mount -t tmpfs -o mode=755 lent "$1/lent" || return
-	printf '#!/bin/sh\nexec %q --sysroot=/ "$@"\n' "$gcc" | install /dev/stdin "$1/lent/gcc"
-	ln -s "$python" "$1/lent/python$KB_PYTHON_VERSION"
-}
-
 # deb_run DIR COMMAND: in the Debian in DIR, without the right to load modules
 deb_run()
 {
-	setpriv --bounding-set=-sys_module chroot "$1" env -i \
-		PATH=/test:/usr/lib/ccache:/lent:/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin \
+	setpriv --bounding-set=-sys_module chroot "$1" env -i PATH=/test:/usr/lib/ccache:/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin \
 		HOME=/root CCACHE_DIR=/ccache LC_ALL=C DEBIAN_FRONTEND=noninteractive bash -c "$2"
 }
 

@@ -18,7 +18,8 @@ packages_for()
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
-	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs kmod procps
+	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils
+		    echo debian-archive-keyring ccache e2fsprogs kmod procps
 		    echo busybox-static iproute2 patch ;;
 	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf binutils python3-docutils
@@ -41,11 +42,13 @@ packages_for()
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils
 		    echo python3-sphinx python3-yaml ;;
-	fuzz)       echo clang-22 libclang-rt-22-dev llvm-22 make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
+	fuzz)       echo clang-22 libclang-rt-22-dev llvm-22 make libc6-dev 'pkgconf|pkg-config'
+		    echo libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
 		    echo libjose-dev ;;
 	checks)     echo sparse perl shellcheck xz-utils patch ;;
-	selftests)  echo dmsetup jq libsodium23 logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup jq libsodium23 logrotate procps util-linux strace
+		    echo xfsprogs btrfs-progs ;;
 	disks)      echo dmsetup util-linux util-linux-extra xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
@@ -67,7 +70,8 @@ packages_for()
 		    echo curl poppler-utils ;;
 	kafka-peer) echo openssl ;;
 	keycloak)   echo curl openssl ;;
-	apps)       [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql ;;
+	apps)       [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] ||
+			echo postgresql ;;
 	librdkafka) echo make g++ libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev ;;
 	# These need only what Maven, npm or micromamba fetches.
 	helm|kafkajs|kafka|mirrormaker|kafka-upstream|testcontainers|fault-clients) ;;

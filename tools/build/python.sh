@@ -5,16 +5,17 @@
 # from requirements.txt, and it is first in PATH, also in the test machines.
 
 KB_PYTHON_VERSION=3.15
-KB_PYTHON=$KB_CACHE/python
+# Each list has its own, so that a clone with another list does not replace one that is in use.
+KB_PYTHON=$(cksum <"$KB_TOP/tools/build/requirements.txt")
+KB_PYTHON=$KB_CACHE/python$KB_PYTHON_VERSION-${KB_PYTHON% *}
 [[ $PATH = "$KB_PYTHON/bin:"* ]] || export PATH=$KB_PYTHON/bin:$PATH
 
-# kb_has_python [DIR]: that environment is complete and current
+# kb_has_python [DIR]: that environment is complete, and its interpreter still exists
 kb_has_python()
 {
 	local dir=${1:-$KB_PYTHON}
 
-	[[ -x $dir/bin/python$KB_PYTHON_VERSION && -e $dir/requirements.txt &&
-	   $(<"$dir/requirements.txt") = "$(<"$KB_TOP/tools/build/requirements.txt")" ]]
+	[[ -e $dir/complete && -x $dir/bin/python3 ]]
 }
 
 # kb_need_python: makes the environment if it is missing, without waiting for other set-ups if not
@@ -27,7 +28,7 @@ kb_python_for_machine()
 	local bin dir parents=''
 
 	bin=$KB_PYTHON$(kb_arch_suffix "${1:-$(kb_host_arch)}")/bin
-	[ -x "$bin/python3" ] || return 0
+	kb_has_python "${bin%/bin}" || return 0
 	for dir in "$bin" "$(realpath "$bin/python3")"; do
 		while dir=${dir%/*}; [ -n "$dir" ]; do
 			parents+=" ${dir@Q}"

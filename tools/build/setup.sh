@@ -7,7 +7,7 @@
 #	build-KERNEL	compile the module for a kernel of tools/build/kernels, or for "native"
 #	vm-KERNEL	boot that kernel in a virtual machine
 #	tools		compile the command and the library
-#	python		the environment of the scripts and tests, with tools/build/requirements.txt
+#	python		run the scripts and tests: see tools/build/python.sh
 #	cross-ARCH	compile and run them for arm64, ppc64el or s390x
 #	foreign		run such programs under QEMU's emulator of programs
 #	uml		build and run the user-mode kernel
@@ -47,8 +47,8 @@
 # Kernels and their headers are unpacked into the cache rather than installed: a test must
 # not add a boot entry. The machine's apt sources are never touched. The exit status is 4
 # if this machine cannot have a kernel; check, check-all, release and all go on without it.
-# Debian's compilers are too old for the programs, the examples and the clients, so none is installed
-# for them: see Documentation/start/install.rst.
+# Debian's compilers are too old for the programs, the examples and the clients, so none is
+# installed for them: see Documentation/start/install.rst.
 # A source that is gone is an error. Documentation/internals/sources.rst describes the pinned versions, and
 # the variables KBROKER_SOURCES and KBROKER_MIRRORS.
 set -euo pipefail
@@ -88,7 +88,8 @@ expand()
 		for kernel in $(kb_check_kernels); do
 			echo "build-$kernel vm-$kernel"
 		done
-		echo tools python uml unit instructions daemon checks litmus selftests docs interop s3 helm
+		echo tools python uml unit instructions daemon checks litmus selftests docs
+		echo interop s3 helm
 		[ "$(kb_sample_kernel)" != uml ] ||
 			echo source-7.3 launcher serve-packages fault-clients
 		;;
@@ -105,18 +106,14 @@ cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev
 		 libjose-dev libgcc-12-dev
 		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
-		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace kcat
-		systemd logrotate)
+		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup
+		openssl strace kcat systemd logrotate)
 # kbroker-serve and its packages need these as well.
 cross_serve=(libslirp-dev librdkafka-dev libsodium23 ncurses-base jq netcat-openbsd qemu-system-arm)
 
 fetch_cross()
 {
-	case $1 in
-	arm64) cross_programs+=("${cross_serve[@]}") ;;
-	# No newer Python is built for it, so the tests of the Python package cannot run there.
-	s390x) cross_programs+=(python3 python3-yaml) ;;
-	esac
+	[ "$1" != arm64 ] || cross_programs+=("${cross_serve[@]}")
 	fetch_root "$1" "${cross_libraries[@]}" "${cross_programs[@]}"
 	install_missing clang-22 "binutils-$(kb_triplet "$1")"
 }
@@ -336,9 +333,10 @@ finish_python()
 {
 	# The man pages are always made by the distribution's docutils, as in the packages.
 	rm -f "$1/bin/rst2man"
-	find "$1/bin" -type f -size -8 -exec sed -i '1s|^#!.*/python[0-9.]*$|#!/usr/bin/env python3|' {} +
+	find "$1/bin" -type f -size -8 \
+		-exec sed -i '1s|^#!.*/python[0-9.]*$|#!/usr/bin/env python3|' {} +
 	chmod -R a+rX "$1"
-	cp "$requirements" "$1"
+	touch "$1/complete"
 }
 
 fetch_python()
@@ -359,7 +357,10 @@ fetch_python_arm64()
 	local dir=$KB_PYTHON-arm64
 
 	! kb_has_python "$dir" || return 0
-	kb_needs micromamba
+	if ! command -v micromamba >/dev/null; then
+		kb_say "setup: going on without Python for arm64, which micromamba would fetch"
+		return 0
+	fi
 	fetch_python
 	kb_say "setup: making a Python environment for arm64 in the cache"
 	rm -rf "$dir"
@@ -468,7 +469,10 @@ known()
 # Python is too old. A missing gcc is installed first, and tools/Makefile checks it then.
 check_languages()
 {
-	if [[ " $* " =~ \ (tools|install|unit)\  ]] && command -v "${CC:-gcc}" >/dev/null; then
+	if [[ " $* " = *" unit "* ]] && command -v gcc >/dev/null; then
+		"$KB_TOP/tools/build/compiler" --tests
+	fi
+	if [[ " $* " =~ \ (tools|install)\  ]] && command -v "${CC:-gcc}" >/dev/null; then
 		"$KB_TOP/tools/build/compiler"
 	fi
 	[[ " $* " != *" python "* ]] || kb_has_python || find_python >/dev/null

@@ -20,7 +20,8 @@ _kbroker()
 			;;
 		:command)
 			compopt -o filenames
-			mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}" | sort -u)
+			mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}" |
+				sort -u)
 			return
 			;;
 		*)

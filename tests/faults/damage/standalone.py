@@ -101,7 +101,8 @@ class Standalone(BrokerSite):
             topics.add("gone")
         elif kind.name == "journal-marker":
             topics.add("orders")
-        elif kind.name.startswith("journal") and self.cell.damage not in ("bit-start", "bit-middle", "unreadable"):
+        elif (kind.name.startswith("journal") and
+              self.cell.damage not in ("bit-start", "bit-middle", "unreadable")):
             topics.update(BUSY)
         return topics
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """For the tests of mirrors: a Kafka or a kbroker as confluent-kafka sees it."""
 import collections
-import ctypes
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -11,15 +10,6 @@ from waits import wait_for
 
 # timestamp: (its type, ms)
 Record = collections.namedtuple("Record", "offset key value headers timestamp")
-
-
-def headers_of(message):
-    """confluent-kafka 1.7 takes no reference for the None of a null value, so Python would free None in the end."""
-    headers = message.headers()
-    for _, value in headers or ():
-        if value is None:
-            ctypes.pythonapi.Py_IncRef(ctypes.py_object(None))
-    return headers
 
 
 class Site:
@@ -87,7 +77,7 @@ class Site:
                 continue
             if not message.error():
                 records[message.partition()].append(
-                    Record(message.offset(), message.key(), message.value(), headers_of(message), message.timestamp()))
+                    Record(message.offset(), message.key(), message.value(), message.headers(), message.timestamp()))
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 ends[message.partition()] = message.offset()
             else:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Flushing producers at the end of a process, and reporting the failures that nobody has seen.
 
-Children of multiprocessing skip atexit, and a pool ends its children with SIGTERM.
+A forked child of multiprocessing drops the atexit handlers that it inherits, and a pool ends its
+children with SIGTERM.
 """
 import atexit
 import contextlib
