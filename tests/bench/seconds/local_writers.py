@@ -11,6 +11,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -46,10 +47,11 @@ def finish(program: subprocess.Popen[bytes], seconds: float) -> None:
 
 
 def produce(seconds: float, times: int) -> None:
+    result = tempfile.TemporaryFile()
     with subprocess.Popen(["kbroker", "--json", "produce", TOPIC, "-K:", "-l", *[LINES] * times],
-                          stdout=(result := os.memfd_create("result"))) as program:
+                          stdout=result) as program:
         finish(program, seconds)
-    if json.loads(os.pread(result, 1 << 20, 0))["failed"]:
+    if json.loads(os.pread(result.fileno(), 1 << 20, 0))["failed"]:
         raise SystemExit("records have failed")
 
 

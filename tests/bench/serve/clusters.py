@@ -14,6 +14,7 @@ from functools import partial
 from bench_lib import BUILD, call
 from network import Host, in_namespace
 from subjects import Served
+from syscalls import pidfd_open, pidfd_send_signal
 from timed.servers import DATA, PATIENCE, Kafka, Server
 from timed.usage import family
 from wire import describe_topic
@@ -75,11 +76,11 @@ def kill(server: Server) -> None:
         fds = []
         for pid in list(family(server)):
             with contextlib.suppress(ProcessLookupError):
-                fds.append(os.pidfd_open(pid))
+                fds.append(pidfd_open(pid))
                 stack.callback(os.close, fds[-1])
         for fd in fds:
             with contextlib.suppress(ProcessLookupError):
-                signal.pidfd_send_signal(fd, signal.SIGKILL)
+                pidfd_send_signal(fd, signal.SIGKILL)
         for fd in fds:
             select.select([fd], [], [], PATIENCE)
     while server.processes:

@@ -12,6 +12,7 @@ import time
 
 from cluster_lib import join, run
 from device_lib import Thread, fails, lines_of, position
+from syscalls import RWF_NOWAIT, pwritev2
 from tap import equal, say
 from waits import wait_for
 
@@ -58,7 +59,7 @@ def forwarded(one, two):
     fd = topic.pipe(two)
     topic.lead((one, two), -1)
     for line in b"a", b"b", bytes(2000), *[b"later"] * 20:
-        os.pwritev(fd, [line + b"\n"], -1, os.RWF_NOWAIT)
+        pwritev2(fd, [line + b"\n"], -1, RWF_NOWAIT)
     topic.lead((one, two), 1)
     fails("D2: close() reports the leader's refusal", errno.EMSGSIZE, os.close, fd)
     fd = os.open(topic.node(two), os.O_WRONLY)

@@ -10,6 +10,7 @@ import tempfile
 import time
 
 from device_lib import open_, position, run, topic
+from syscalls import memfd_create
 from tap import equal, say, skip_all
 
 PERIODS = 25
@@ -56,7 +57,7 @@ def main():
     # Few records in large writes: it spends most of its time with the log's lock.
     program = (f"import os\nline = bytes(200000) + b'\\n'\nopen('{LIMITED}/cgroup.procs', 'wb', 0).write(b'0')\n"
                "while os.write(1, line): os.write(2, b'.')")
-    marks = os.memfd_create("a byte for each write")
+    marks = memfd_create("a byte for each write")
 
     def written():
         return os.fstat(marks).st_size

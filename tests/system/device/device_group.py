@@ -14,6 +14,7 @@ from device_lib import (BATCH, COMMIT, DEV, DIR, GET_SHARE, JOIN_GROUP, LINES, R
                         Thread, commit, fails, info, join_group, kbroker, next_, open_,
                         parse_batches, parse_record, position, run, seek_time, set_format,
                         set_max_poll, share, topic)
+from syscalls import RWF_NOWAIT, preadv2
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -510,7 +511,7 @@ def waiting():
     os.close(b)
     equal("W13: a successor hears of what it inherits", [fd for fd, _ in epoll.poll(60)], [a])
     equal("G5: which is what was not counted", sorted(os.read(a, 100).splitlines()), [b"x", b"y"])
-    fails("G4: counted", errno.EAGAIN, os.preadv, a, [bytearray(100)], -1, os.RWF_NOWAIT)
+    fails("G4: counted", errno.EAGAIN, preadv2, a, [bytearray(100)], -1, RWF_NOWAIT)
     equal("W13: nothing is left", epoll.poll(0), [])
     c = os.open(path, NONBLOCK)
     equal("W13: what was given away is not read any more", epoll.poll(0), [])
@@ -520,10 +521,10 @@ def waiting():
 
     out, into = os.pipe()
     produce(nodes[share(a)["partitions"][0]], b"spliced")
-    equal("W15: splice()", os.splice(a, into, 4096) if hasattr(os, "splice") else os.write(into, os.read(a, 100)), 8)
+    equal("W15: splice()", os.splice(a, into, 4096), 8)
     equal("W15: to a pipe", os.read(out, 100), b"spliced\n")
     os.set_blocking(a, False)
-    fails("W15: at the end", errno.EAGAIN, os.splice if hasattr(os, "splice") else os.read, *((a, into, 100) if hasattr(os, "splice") else (a, 100)))
+    fails("W15: at the end", errno.EAGAIN, os.splice, a, into, 100)
     equal("G4: it counts what it spliced", counted(a, 2)[share(a)["partitions"][0]] > 0, True)
     for fd in (a, c, out, into):
         os.close(fd)

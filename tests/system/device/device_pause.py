@@ -23,6 +23,7 @@ from device_lib import (BATCH, DEV, DIR, RECORD, Thread, commit, drain, fails, i
 from pause_lib import NONBLOCK, Follower, events, numbers_of, open_as, paused, resumed, waiting
 from queue_lib import (ACCEPT, EXPLICIT, ORDERED, Worker, brief, configure, outcome, put,
                        put_jobs, remaining, run_parts, values_of)
+from syscalls import RWF_NOWAIT, preadv2
 from tap import equal, say, skip
 from waits import comes_true, wait_for
 
@@ -381,7 +382,7 @@ def hanging(name):
             try:
                 # This read takes nothing, and is EFAULT until the child holds the open's lock.
                 bad = (ctypes.c_char * 1).from_address(8)
-                wait_for(lambda: outcome(os.preadv, stuck, [bad], -1, os.RWF_NOWAIT) == "EAGAIN")
+                wait_for(lambda: outcome(preadv2, stuck, [bad], -1, RWF_NOWAIT) == "EAGAIN")
                 restart()
                 restart()
                 equal("S10 a call that hangs holds up only its open",

@@ -12,6 +12,7 @@ import time
 from device_lib import (BATCH, GET_INFO, LAST_WRITE, LINES, RECORD, Thread, fails, info, kbroker,
                         last_write, next_, open_, parse_batches, parse_record, position, record,
                         run, seek_time, set_acks, set_isolation, set_target, topic)
+from syscalls import RWF_NOWAIT, preadv2
 from tap import equal, say
 from waits import comes_true
 
@@ -51,7 +52,7 @@ def seeks():
     fails("P8: at the end, with O_NONBLOCK", errno.EAGAIN, os.read, a, 10)
     blocking = os.open(node, os.O_RDONLY)
     os.lseek(blocking, 0, os.SEEK_END)
-    fails("P8: at the end, with RWF_NOWAIT", errno.EAGAIN, os.preadv, blocking, [bytearray(10)], -1, os.RWF_NOWAIT)
+    fails("P8: at the end, with RWF_NOWAIT", errno.EAGAIN, preadv2, blocking, [bytearray(10)], -1, RWF_NOWAIT)
     reader = Thread(os.read, blocking, 100)
     reader.sleeps()
     os.write(w, b"news\n")

@@ -14,6 +14,7 @@ import subprocess
 
 from device_lib import (BATCH, DEV, DIR, RECORD, batch, fails, kbroker, lines_of, position, record,
                         run, set_format, topic, txn_abort, txn_begin, txn_commit, txn_join)
+from syscalls import RWF_NOWAIT, pwritev2
 from tap import equal, say
 from waits import comes_true
 
@@ -246,7 +247,7 @@ def waiting():
 
     def written():
         try:
-            tries.append(os.pwritev(fd, [b"two\n"], -1, os.RWF_NOWAIT))
+            tries.append(pwritev2(fd, [b"two\n"], -1, RWF_NOWAIT))
         except BlockingIOError:
             tries.append(0)
         return tries[-1]

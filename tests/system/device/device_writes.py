@@ -14,6 +14,7 @@ import time
 
 from device_lib import (DEV, RECORD, SET_ACKS, Thread, fails, kbroker, last_write, lines_of, open_,
                         parse_record, position, run, set_acks, topic)
+from syscalls import EPOLLEXCLUSIVE, RWF_DSYNC, RWF_NOWAIT, pwritev2
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -61,7 +62,7 @@ def acks():
     equal("W2: O_DSYNC waits for the disk, whatever acks and topic say", position(fd)["synced_end"], 2)
     os.close(fd)
     fd = os.open(node, os.O_WRONLY)
-    os.pwritev(fd, [b"rwf\n"], -1, os.RWF_DSYNC)
+    pwritev2(fd, [b"rwf\n"], -1, RWF_DSYNC)
     equal("W2: RWF_DSYNC, too", position(fd)["synced_end"], 3)
     os.close(fd)
     fd = os.open(node, os.O_RDONLY)
@@ -95,7 +96,7 @@ def nonblocking():
     equal("W5: fsync() waits for it", position(fd)["synced_end"], 22)
     os.close(fd)
     fd = os.open(node, os.O_WRONLY)
-    equal("W5: RWF_NOWAIT, too", os.pwritev(fd, [b"c\n"], -1, 8), 2)    # RWF_NOWAIT
+    equal("W5: RWF_NOWAIT, too", pwritev2(fd, [b"c\n"], -1, RWF_NOWAIT), 2)
     os.fsync(fd)
     equal("W5: all is there", lines_of(node), b"a\n" * 21 + b"b\nc\n")
     os.close(fd)
@@ -223,7 +224,7 @@ def polling():
     for fd in opens:
         os.lseek(fd, 0, os.SEEK_END)
         epoll = select.epoll()
-        epoll.register(fd, select.EPOLLIN | select.EPOLLEXCLUSIVE)
+        epoll.register(fd, select.EPOLLIN | EPOLLEXCLUSIVE)
         waiters.append(Thread(epoll.poll, 60))
         waiters[-1].sleeps()
     os.write(writer, b"z\n")

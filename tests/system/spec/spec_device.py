@@ -26,6 +26,7 @@ from device_lib import (BATCH, DEV, DIR, GET_INFO, LINES, NULL_KEY, NULL_VALUE, 
                         kbroker, last_write, lines_of, lz4, next_, open_, parse_batches,
                         parse_record, position, record, records_of, run, seek_time, set_acks,
                         set_format, set_target, snappy, topic, txn_begin, txn_join, varint, zstd)
+from syscalls import RWF_DSYNC, RWF_NOWAIT, RWF_SYNC, preadv2, pwritev2
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -886,8 +887,10 @@ def positions():
         for n in (-1, 1, 1 << 40):
             fails(f"P5a other distances are ESPIPE: {n} from {origin}", errno.ESPIPE, os.lseek, writer, n, origin)
     for name, call in (("pread", lambda: os.pread(a, 9, 0)), ("preadv", lambda: os.preadv(a, [bytearray(9)], 3)),
-                       ("preadv2", lambda: os.preadv(a, [bytearray(9)], 3, os.RWF_NOWAIT)), ("pwrite", lambda: os.pwrite(writer, b"x\n", 0)),
-                       ("pwritev", lambda: os.pwritev(writer, [b"x\n"], 4)), ("pwritev2", lambda: os.pwritev(writer, [b"x\n"], 4, os.RWF_DSYNC))):
+                       ("preadv2", lambda: preadv2(a, [bytearray(9)], 3, RWF_NOWAIT)),
+                       ("pwrite", lambda: os.pwrite(writer, b"x\n", 0)),
+                       ("pwritev", lambda: os.pwritev(writer, [b"x\n"], 4)),
+                       ("pwritev2", lambda: pwritev2(writer, [b"x\n"], 4, RWF_DSYNC))):
         fails(f"P5 {name} at an offset is ESPIPE", errno.ESPIPE, call)
     equal("P5 (none of that moved anything)", (position(a)["position"], end_of(node)), (5, 20))
     got = subprocess.run(("bash", "-c", "n=0; while read -r line; do echo \"<$line>\"; n=$((n+1)); [ $n = 3 ] && break; done; cat <&0"),
@@ -895,12 +898,12 @@ def positions():
     equal("P5 so \"while read line\" works, byte by byte", got.split(b"\n")[:6], [b"<005>", b"<006>", b"<007>", b"008", b"009", b"010"])
     buffer = bytearray(4)
     os.lseek(a, 19, os.SEEK_SET)
-    equal("P8 RWF_NOWAIT reads what is there", (os.preadv(b, [buffer], -1, os.RWF_NOWAIT), bytes(buffer)), (4, b"000\n"))
+    equal("P8 RWF_NOWAIT reads what is there", (preadv2(b, [buffer], -1, RWF_NOWAIT), bytes(buffer)), (4, b"000\n"))
     os.lseek(a, 0, os.SEEK_END)
     fails("P8 with O_NONBLOCK it is EAGAIN", errno.EAGAIN, os.read, a, 4)
     blocking = os.open(node, os.O_RDONLY)
     os.lseek(blocking, 0, os.SEEK_END)
-    fails("P8 with RWF_NOWAIT, too", errno.EAGAIN, os.preadv, blocking, [bytearray(4)], -1, os.RWF_NOWAIT)
+    fails("P8 with RWF_NOWAIT, too", errno.EAGAIN, preadv2, blocking, [bytearray(4)], -1, RWF_NOWAIT)
     waiting = Thread(os.read, blocking, 99)
     say(waiting.sleeps() and waiting.is_alive(), "P8 read() at the end waits")
     equal("P13 KBROKER_IOC_NEXT: partition -1, nothing to read", next_(a)[0], -1)
@@ -1030,11 +1033,11 @@ def writes():
     for acks in (2, -2, 1 << 30):
         fails(f"W1 other values are EINVAL: {acks}", errno.EINVAL, set_acks, fd, acks)
     say(end_of(node) == 3, "W1 with 1 it returns after the append, and so it does with 0")
-    for name, flags, rwf in (("O_SYNC", os.O_SYNC, 0), ("O_DSYNC", os.O_DSYNC, 0), ("RWF_DSYNC", 0, os.RWF_DSYNC), ("RWF_SYNC", 0, os.RWF_SYNC)):
+    for name, flags, rwf in (("O_SYNC", os.O_SYNC, 0), ("O_DSYNC", os.O_DSYNC, 0), ("RWF_DSYNC", 0, RWF_DSYNC), ("RWF_SYNC", 0, RWF_SYNC)):
         for acks in (-1, 0):
             writer = os.open(node, os.O_RDWR | flags)
             set_acks(writer, acks)
-            os.pwritev(writer, [b"synced\n"], -1, rwf)
+            pwritev2(writer, [b"synced\n"], -1, rwf)
             at = position(writer)
             say(at["synced_end"] >= at["written_end"] > 0, f"W2 with {name} a write also waits until its records are on stable storage (acks {acks})")
             os.close(writer)
@@ -1063,7 +1066,7 @@ def writes():
     equal("W5 with acks 1 it returns its count at once", os.write(nonblocking, b"quick\n"), 6)
     os.fsync(nonblocking)
     equal("W3 and fsync() waits for it", values_of(node)[-1], b"quick")
-    equal("W5 RWF_NOWAIT, too", os.pwritev(fd, [b"now\n"], -1, os.RWF_NOWAIT), 4)
+    equal("W5 RWF_NOWAIT, too", pwritev2(fd, [b"now\n"], -1, RWF_NOWAIT), 4)
     os.fsync(fd)
     os.close(nonblocking)
 
@@ -1364,7 +1367,7 @@ def broker_stop():
     link.close()
     equal("P12 or the broker stops: a read() that waits returns 0", waiting.result(), b"")
     os.set_blocking(writer, False)
-    fails("P12 with RWF_NOWAIT a write fails at once", errno.ENODEV, os.pwritev, writer, [b"x\n"], -1, os.RWF_NOWAIT)
+    fails("P12 with RWF_NOWAIT a write fails at once", errno.ENODEV, pwritev2, writer, [b"x\n"], -1, RWF_NOWAIT)
     fails("P12 and with O_NONBLOCK and acks 1", errno.ENODEV, os.write, eager, b"x\n")
     fails("P12 and fsync()", errno.ENODEV, os.fsync, eager)
     os.close(eager)

@@ -17,6 +17,7 @@ import subprocess
 import time
 
 from device_lib import DEV, Thread, drain, fails, kbroker, position, run, set_acks, topic
+from syscalls import RWF_NOWAIT, pwritev2
 from tap import equal, say, skip_all
 from waits import comes_true, wait_for
 
@@ -171,7 +172,7 @@ def not_waiting(node):
         equal("W5 EAGAIN if it would have to wait before the append, and nothing was appended", (refused, ends(reader)[0]), (1, start + count))
         equal("W13 POLLOUT when a write would not wait before its append: not now", poller.poll(0), [])
         blocking = os.open(node, os.O_WRONLY)
-        fails("W5 RWF_NOWAIT, too", errno.EAGAIN, os.pwritev, blocking, [line], -1, os.RWF_NOWAIT)
+        fails("W5 RWF_NOWAIT, too", errno.EAGAIN, pwritev2, blocking, [line], -1, RWF_NOWAIT)
         hits = []
         signal.signal(signal.SIGUSR1, lambda *_: hits.append(1))
         libc = ctypes.CDLL(None, use_errno=True)
