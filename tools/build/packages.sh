@@ -24,7 +24,8 @@ packages_for()
 	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf binutils python3-docutils
 		    echo 'libsodium23|libsodium26' ;;
-	launcher-arm64) echo qemu-system-arm ;;
+	launcher-arm64) echo qemu-system-arm
+		    [ "$(kb_host_arch)" = arm64 ] || echo gcc-aarch64-linux-gnu ;;	# for the kernel
 	serve-packages) echo dpkg-dev ca-certificates jq netcat-openbsd ;;
 	offline)    packages_for source-7.3; packages_for tools; packages_for libraft-build
 		    [ "$(kb_host_arch)" != arm64 ] || packages_for launcher-arm64
