@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 # timeout: 900
 """systemd boots and shuts down a node whose address or disk comes late. Its daemons return after

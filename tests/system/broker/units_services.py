@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 """The units of a worker, a transform, the backups, a mirror, tiered storage and the web page."""
 import re

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: real, because the command measures the disk
 # timeout: 1800
 # allow: WARNING: made up by a test

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 """A node that cannot check tokens gives up its leaderships, unless the provider is at fault."""
 import json

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 """Each node gets an empty disk in turn, as soon as the last one is ready, and no record is lost.
 Failures of other nodes leave a node ready.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 # timeout: 900
 """Writers go on beside a node whose disk or link stalls, and no record is lost or doubled.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 # timeout: 900
 """The example application runs on each of three nodes, through planned steps and accidents."""

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 # timeout: 900
 """A reader causes few more downloads than it reads, and a stalled one delays only itself.

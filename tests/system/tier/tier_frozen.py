@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # clock: simulated
 # timeout: 1200
 """A store that is slow, does not answer, or keeps old versions."""
