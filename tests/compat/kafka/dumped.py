@@ -10,7 +10,6 @@ import subprocess
 import sys
 
 DIR, JARS, WHAT = sys.argv[1:]
-STATES = ("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort")
 
 Row = tuple[object, ...]
 
@@ -81,7 +80,7 @@ def state() -> dict[Row, list[Row]]:
             raise SystemExit(f"{name} has another producer id: {payload}")
         topics = {topic["topic"]: topic["partitionIds"] for topic in value["transactionPartitions"] or ()}
         found.setdefault((name, value["transactionTimeoutMs"]), []).append(
-            (value["producerEpoch"], STATES[value["transactionStatus"]], topics["t"] if topics else [],
+            (value["producerEpoch"], value["transactionStatus"], topics["t"] if topics else [],
              value.get("clientTransactionVersion", 0)))
     return found
 
