@@ -63,8 +63,7 @@ static const char *const commands[] = {
 	"kbroker request list",
 	"kbroker broker start --config \"$conf\" --dry-run",
 	"cat \"$daemon/daemon.conf\"",
-	("used=$(kbroker broker describe 2>/dev/null | "
-	 "sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
+	("used=$(kbroker broker describe 2>/dev/null | sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
 	 "cd \"${used:-$dir}\" && pwd && df -hT . && df -hi . && ls -la"),
 	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd kbroker-tokend kbroker-tier",
 	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd -u 'kbroker-mirror@*'",
