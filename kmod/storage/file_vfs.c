@@ -521,6 +521,10 @@ static struct folio *kbr_vfs_lock_due(struct kbr_vfs_file *file, size_t len, lof
 /*
  * Overwrite bytes in dirty pages directly, such as preallocated zeros. A write through the file system would
  * have nothing left to do but the copy. The page lock keeps writeback and truncation away.
+ *
+ * This bypasses the file system because its write path is a large part of a small append that is
+ * not synced, and because a resource-limited process can then append without a worker. "Shortcuts
+ * past the VFS" in Documentation/internals/architecture.rst has the figures.
  */
 static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
 {
