@@ -106,8 +106,9 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path)
 }
 
 /*
- * The checksum of the hidden file ".NAME" is in two marks: "NAME.required" and ".NAME.tmp". Older
- * versions know no checksum, but they use up the second name when they replace the file.
+ * The checksum of the hidden file ".NAME" is in two marks: "NAME.required" and ".NAME.tmp". The
+ * second is also the file's temporary name. So a file that was stored without a checksum has no
+ * second mark, even if the first mark still has the checksum of its previous content.
  */
 struct kbr_private_mark {
 	char path[32];

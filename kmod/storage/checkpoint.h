@@ -34,7 +34,7 @@ int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const 
 				   size_t len);
 /**
  * kbr_checkpoint_private_check() - compare the hidden file @path with its checksum
- * @strict: no older version can have changed the file
+ * @strict: the file was stored with its checksum, so the first mark suffices to refuse it
  *
  * A checksum that is lost or outdated is written again.
  * Return: 0; -EBADMSG the file is damaged or outdated; -ENOENT it is lost; errors of the disk.

@@ -493,13 +493,13 @@ int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 		return 0;
 	}
 	kvfree(aborts);
-	/* Kafka and older versions write no checksum. Their index is rebuilt once. */
+	/* An index without a checksum file, such as Kafka's, is rebuilt once. */
 	if (err == -ENOENT)
 		return kbr_aborts_empty_locked(log, seg);
 bad:
 	if (err == -ENOMEM)
 		return err;
-	/* Older versions leave an empty index after a cut. */
+	/* An empty index without a checksum file is the remainder of a cut, and no damage. */
 	if (err != -ENODATA || !kbr_aborts_lacks_sum(log, seg->base))
 		kbr_aborts_report(log, seg);
 	return kbr_aborts_empty_locked(log, seg);
@@ -603,7 +603,7 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
 	return err;
 }
 
-/* Remove both files of a segment without aborts. Older versions trust an index that is left. */
+/* Remove both files of a segment without aborts. Kafka trusts an index that is left. */
 static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 {
 	return kbr_found_unlink(log, &(struct kbr_found) { .base = base, .kind = KBR_FOUND_TXN }) ?:
@@ -649,7 +649,7 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 	}
 	err = kbr_aborts_first_sum(log, seg->base, aborts) ?:
 	      kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
-	/* Older versions would trust a half-written index without a checksum file. */
+	/* A crash must not leave a half-written index without its checksum file. */
 	if (!err && aborts->rebuilt)
 		err = kbr_dir_sync(log->env->dir, log->name);
 	/* Truncate first, because an earlier attempt may have left a partial write. */
@@ -749,7 +749,7 @@ int kbr_aborts_adopt(struct kbr_segment *seg, const struct kbr_aborted_list *lis
 	aborts = kbr_aborts_from_list(list, false);
 	if (!aborts)
 		return -ENOMEM;
-	/* The checksum is not part of the swap, since older versions could not finish that. */
+	/* A swap has no checksum file, so the checksum is written afterwards. */
 	aborts->stale = true;
 	RCU_INIT_POINTER(seg->aborts, aborts);
 	seg->aborted = true;
