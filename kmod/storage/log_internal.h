@@ -15,7 +15,6 @@
 struct kbr_replacement;
 
 #define KBR_LOG_EPOCH_FILE	"leader-epoch-checkpoint"
-#define KBR_LOG_METADATA_ID	"topic_id: "
 
 /** kbr_log_list_locked() - the published segments; NULL while opening */
 static inline struct kbr_segment_list *kbr_log_list_locked(const struct kbr_log *log)
@@ -35,6 +34,15 @@ static inline struct kbr_segment *kbr_log_active_locked(const struct kbr_log *lo
 static inline struct kbr_aborts *kbr_aborts_of_locked(const struct kbr_log *log, struct kbr_segment *seg)
 {
 	return rcu_dereference_protected(seg->aborts, lockdep_is_held(&log->lock));
+}
+
+/**
+ * kbr_log_made_room() - after an attempt failed with @err, was space freed for a retry?
+ * @room: env->room from before the attempt
+ */
+static inline bool kbr_log_made_room(struct kbr_log_env *env, int err, unsigned int room)
+{
+	return unlikely(err == -ENOSPC) && env->make_room && env->make_room(env, room);
 }
 
 /* log.c */
@@ -61,11 +69,14 @@ int kbr_log_roll_locked(struct kbr_log *log);
 int kbr_log_note_epoch_locked(struct kbr_log *log, s32 epoch, s64 start);
 /** kbr_log_set_epochs_locked() - replace the log's leader epoch history by @cache, which was derived from it */
 int kbr_log_set_epochs_locked(struct kbr_log *log, struct kbr_epoch_cache *cache);
+
+/* log_metadata.c */
 /** kbr_log_put_metadata() - write partition.metadata in directory @name */
 int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_id[16], bool sync);
 /** kbr_log_check_metadata() - check that partition.metadata names @topic_id, else -EBADMSG; writes a missing file */
 int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16]);
 
+/* log_append.c */
 /**
  * kbr_log_note_cut_back_locked() - note that the file of @seg was truncated, which needs a sync
  *
