@@ -775,11 +775,6 @@ static const struct file_operations kbr_chardev_fops = {
 	.splice_write	= kbr_open_splice_write,
 };
 
-struct kbr_open *kbr_open_of(struct file *file)
-{
-	return file->f_op == &kbr_chardev_fops ? file->private_data : NULL;
-}
-
 /* N9: register the configured major number, or any free number if that fails. */
 static int kbr_chardev_take_major(dev_t *devt)
 {

@@ -519,7 +519,7 @@ static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 		err = kbr_open_await_running(open, kbr_file_patience(file, KBR_WAIT_RESTART));
 	if (cmd == KBROKER_IOC_TXN_BEGIN)
 		return err ?: kbr_open_begin_txn(open, arg);
-	return err ?: kbr_open_join_txn(open, fd);
+	return err ?: kbr_open_join_txn(file, fd);
 }
 
 /* I3: return the access mode that ioctl @cmd requires, or 0. */

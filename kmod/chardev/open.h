@@ -442,8 +442,6 @@ static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 int kbr_open_check_access(const struct kbr_topic *topic, const struct cred *cred, fmode_t mode);
 void kbr_open_detach(struct kbr_open *open);
 void kbr_open_free(struct kbr_open *open);
-/** kbr_open_of() - the per-open state of a kbroker device @file, or NULL for other files; lives as long as @file */
-struct kbr_open *kbr_open_of(struct file *file);
 ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again);
 int kbr_open_wait_records(struct kbr_open *open);
 
@@ -543,7 +541,7 @@ long kbr_ioctl_write_round(struct kbr_open *open, void __user *arg);
 
 /* txn.c */
 long kbr_open_begin_txn(struct kbr_open *open, void __user *arg);
-long kbr_open_join_txn(struct kbr_open *open, s32 fd);
+long kbr_open_join_txn(struct file *device, s32 fd);
 /** kbr_open_fail_txn() - forbid the commit of the open's transaction, if any, after a failed write; any lock */
 void kbr_open_fail_txn(struct kbr_open *open, int err);
 /** kbr_writer_check_txn() - -ECANCELED if the writer's transaction accepts no writes, else 0; needs writer.lock */

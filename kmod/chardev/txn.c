@@ -201,10 +201,13 @@ long kbr_open_begin_txn(struct kbr_open *open, void __user *arg)
 	return ret;
 }
 
-/* Get the transaction that @file is, or that the device @file has joined. Returns a reference, or NULL. */
-static struct kbr_devtxn *kbr_txn_of(struct file *file)
+/*
+ * Get the transaction that @file is, or that @file has joined if it is a device like @device.
+ * Returns a reference, or NULL.
+ */
+static struct kbr_devtxn *kbr_txn_of(struct file *file, const struct file *device)
 {
-	struct kbr_open *open = kbr_open_of(file);
+	struct kbr_open *open = file->f_op == device->f_op ? file->private_data : NULL;
 	struct kbr_devtxn *txn;
 
 	if (!open && file->f_op != &kbr_txn_file_fops)
@@ -217,8 +220,9 @@ static struct kbr_devtxn *kbr_txn_of(struct file *file)
 	return txn;
 }
 
-long kbr_open_join_txn(struct kbr_open *open, s32 fd)
+long kbr_open_join_txn(struct file *device, s32 fd)
 {
+	struct kbr_open *open = device->private_data;
 	struct kbr_devtxn *txn;
 	struct file *file;
 	long err;
@@ -228,7 +232,7 @@ long kbr_open_join_txn(struct kbr_open *open, s32 fd)
 	file = fget(fd);
 	if (!file)
 		return -EBADF;
-	txn = kbr_txn_of(file);
+	txn = kbr_txn_of(file, device);
 	if (!txn)
 		err = -EINVAL;
 	else if (txn->broker != kbr_open_topic(open)->broker)
