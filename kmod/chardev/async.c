@@ -13,6 +13,8 @@
 
 #include "chardev/async.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/writer.h"
 
 static struct workqueue_struct *kbr_async_wq;
 

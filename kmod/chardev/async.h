@@ -8,7 +8,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
-#include "chardev/open.h"
+#include "chardev/writer.h"
 
 #define KBR_ASYNC_DONE	0
 
@@ -40,6 +40,12 @@ static inline bool kbr_async_claim(struct kbr_async *async)
 	return !test_and_set_bit(KBR_ASYNC_DONE, &async->flags);
 }
 
+int kbr_async_init(void);
+void kbr_async_exit(void);
+struct kbr_async *kbr_async_alloc(struct kbr_open *open, struct kiocb *iocb);
+ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, ssize_t ret);
+/** kbr_async_put() - drop a reference; this frees an @async that was never started */
+void kbr_async_put(struct kbr_async *async);
 void kbr_async_acked(struct kbr_async *async);
 
 #endif /* _KBR_CHARDEV_ASYNC_H */

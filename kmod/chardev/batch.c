@@ -6,7 +6,11 @@
 #include <linux/mm.h>
 
 #include "base/limits.h"
+#include "chardev/batch.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/reader.h"
+#include "chardev/writer.h"
 #include "devgroups/devgroup_progress.h"
 
 /* The most bytes that one read loads from the log when aborted batches must be filtered out */

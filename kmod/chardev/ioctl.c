@@ -11,7 +11,18 @@
 
 #include "auth/access.h"
 #include "broker/replica.h"
+#include "chardev/batch.h"
+#include "chardev/ioctl.h"
+#include "chardev/lines.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/reader.h"
+#include "chardev/record.h"
+#include "chardev/reopen.h"
+#include "chardev/round.h"
+#include "chardev/txn.h"
+#include "chardev/writer.h"
 
 /* The smallest struct kbroker_info that a caller may pass: the members before batch_bytes_max */
 #define KBR_INFO_SIZE_MIN	24u

@@ -10,7 +10,10 @@
 #include <linux/slab.h>
 
 #include "auth/access.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/reader.h"
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_txn.h"
@@ -110,7 +113,7 @@ bool kbr_member_claim(struct kbr_open *open)
 	for (i = 0; cursors && i < cursors->count; i++) {
 		struct kbr_devgroup_part *old = cursors->parts[i];
 
-		if (cursors->pos[i].offset <= kbr_reopen_intact(old->part, open->reopen.topic))
+		if (cursors->pos[i].offset <= kbr_pause_intact(old->part, open->reopen.topic))
 			done &= kbr_devgroup_inherit(&open->reopen.group->member,
 						     &open->joined->member, old);
 	}

@@ -9,6 +9,16 @@
  *
  * After a restart of the broker, reopen.c replaces the open's topic, partition, member and worker.
  * So a call may use them only between kbr_open_enter() and kbr_open_exit().
+ *
+ * Calls between the files run one way, in this order:
+ *
+ * 1. chardev.c and queue.c have the file operations of devices and of queues.
+ * 2. splice.c, read.c, write.c, seek.c, ioctl.c and round.c serve the system calls.
+ * 3. reopen.c moves an open, and open.c frees it.
+ * 4. txn.c, member.c, queue_worker.c, snapshot.c and async.c have what only some opens need.
+ * 5. lines.c, record.c and batch.c are the formats.
+ * 6. reader.c and writer.c read and append batches.
+ * 7. pause.c, quota.c and words.c call no other file.
  */
 #ifndef _KBR_CHARDEV_OPEN_H
 #define _KBR_CHARDEV_OPEN_H
@@ -37,32 +47,13 @@
 #include "remote/forward.h"
 #include "remote/read.h"
 
-struct kbr_async;
+struct kbr_cursors;
+struct kbr_open_group;
 struct kbr_open_queue;
+struct kbr_written;
 
 /* Buffers larger than this are freed after each call, bytes */
 #define KBR_OPEN_KEEP_BYTES	(2u << 20)
-
-/**
- * struct kbr_cursors - a reader's positions, one entry per partition
- * @rcu: for kvfree_rcu()
- * @count: number of entries; a spare entry follows, see kbr_cursors_index()
- * @positions: offset of the next record for the user; -1 if not begun (the log start). The handle points to them
- * @parts: for a group member, its assigned partitions in order; otherwise NULL, and all partitions are read
- * @moves: for a group member, the kbr_devgroup_part.moves of each entry in @parts
- * @pos: position in the log: offset and hints for the next batch to load
- *
- * Entries change under reader.lock and are read with READ_ONCE() elsewhere; the whole struct is replaced under RCU when
- * a topic grows or a member's partitions change.
- */
-struct kbr_cursors {
-	struct rcu_head rcu;
-	unsigned int count;
-	s64 *positions;
-	struct kbr_devgroup_part **parts;
-	u32 *moves;
-	struct kbr_log_pos pos[];
-};
 
 /**
  * struct kbr_reader - the reading side of an open device
@@ -119,26 +110,6 @@ struct kbr_reader {
 };
 
 /**
- * struct kbr_written - the writes of an open to one partition
- * @end: one past the last record written, or 0
- * @former_end: @end before the broker's restart, or 0
- * @failures: kbr_produce.failures of the first unsettled write, or else of the last write
- * @unsettled: a write returned before its records were committed
- * @kept: the write that ends at @end has a copy, so @forwarded has its outcome
- * @forwarded: the outcome of all writes that were forwarded, or have a copy; or NULL
- *
- * The members other than @forwarded concern only local appends.
- */
-struct kbr_written {
-	s64 end;
-	s64 former_end;
-	u32 failures;
-	bool unsettled;
-	bool kept;
-	struct kbr_forwarded *forwarded;
-};
-
-/**
  * struct kbr_writer - the writing side of an open device
  * @lock: guards the rest
  * @buf: the batch under construction
@@ -192,22 +163,6 @@ struct kbr_writer {
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
 	struct kbr_devtxn_member txn_member;
-};
-
-/**
- * struct kbr_open_group - the state of an open device that is a member of a consumer group
- * @member: the membership in the group, whose members are open /dev files
- * @node: the group's node, a reference; NULL if the open joined through "all"
- * @progress: the page with the member's &struct kbroker_progress, a reference, or NULL (reader lock)
- * @name: the group's name, in @text
- * @text: the bytes of @name
- */
-struct kbr_open_group {
-	struct kbr_devgroup_member member;
-	struct kbr_devnode_group *node;
-	struct page *progress;
-	struct kbr_str name;
-	char text[];
 };
 
 /**
@@ -292,72 +247,9 @@ struct kbr_open {
 	u64 remind_tick;
 };
 
-/**
- * struct kbr_write - one write() in progress
- * @nowait: fail rather than wait before the append
- * @at_once: also do not wait for the disk when a partition must be added to the transaction
- * @settled: wait for the acks, but fail with -EAGAIN if the leader or replicas are missing
- * @detached: return before the acks arrive; a later call reports a loss
- * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
- * @defer_sync: the caller asks for the sync, once it has appended to other partitions, too
- * @local_only: fail with -EAGAIN rather than forward the write
- * @probe: this is the first write of a pipe, and waits briefly for another leader's answer (D1a)
- * @appended: this broker has appended the records as their leader
- * @step: the most bytes of batches for one append, which continues the one before it; or 0
- * @held: after -EAGAIN, the partition whose writes are held back; see kbr_writer_wait_held()
- * @began: local_clock() before the append
- * @part: the partition that was written to; NULL if nothing was written
- * @last: offset of the last record
- * @failures: kbr_produce.failures of the append
- * @forwarded: the outcome if the write was forwarded or has a copy, or NULL; see kbr_write_end()
- * @pending_seq: kbr_writer.pending_seq after this write, if @left_pending is set
- * @left_pending: the write ended with an unfinished line
- */
-struct kbr_write {
-	bool nowait;
-	bool at_once;
-	bool settled;
-	bool detached;
-	bool final;
-	bool defer_sync;
-	bool local_only;
-	bool probe;
-	bool appended;
-	u32 step;
-	struct kbr_partition *held;
-	u64 began;
-	struct kbr_partition *part;
-	s64 last;
-	u32 failures;
-	struct kbr_forwarded *forwarded;
-	unsigned int pending_seq;
-	bool left_pending;
-};
-
-/* Record an acknowledged write's latency. The partition leader records that of a forwarded write. Any context. */
-static inline void kbr_write_count(const struct kbr_write *write)
-{
-	if (write->appended)
-		kbr_latency_add(&write->part->topic->latency[KBR_API_PRODUCE],
-				local_clock() - write->began);
-}
-
-/* Drop @write's reference to the result of a write forwarded to the leader, once the caller is done with @write. */
-static inline void kbr_write_end(struct kbr_write *write)
-{
-	kbr_forwarded_put(write->forwarded);
-	write->forwarded = NULL;
-}
-
 static inline struct kbr_topic *kbr_open_topic(const struct kbr_open *open)
 {
 	return open->handle.topic;
-}
-
-static inline struct kbr_cursors *kbr_reader_cursors(struct kbr_open *open)
-{
-	return rcu_dereference_protected(open->reader.cursors,
-					 lockdep_is_held(&open->reader.lock));
 }
 
 /* For flush(): does the caller close its files because a signal has killed it? */
@@ -387,303 +279,18 @@ static inline struct kbr_partition *kbr_open_partition(const struct kbr_open *op
 	return open->part ?: kbr_topic_partition(kbr_open_topic(open), index);
 }
 
-/* Check a cursor index. A partition number passed by mistake yields the spare entry instead of an overrun. */
-static inline unsigned int kbr_cursors_index(const struct kbr_cursors *cursors, unsigned int index)
+/* Lock the reader or the writer, interruptibly; with @nowait, fail instead of sleeping. */
+static inline int kbr_open_lock(struct mutex *lock, bool nowait)
 {
-	return WARN_ON_ONCE(index >= cursors->count) ? cursors->count : index;
+	if (mutex_trylock(lock))
+		return 0;
+	if (nowait)
+		return -EAGAIN;
+	return mutex_lock_interruptible(lock) ? -ERESTARTSYS : 0;
 }
 
-static inline s64 *kbr_cursor_position(struct kbr_open *open, unsigned int index)
-{
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
-
-	return &cursors->positions[kbr_cursors_index(cursors, index)];
-}
-
-static inline struct kbr_log_pos *kbr_cursor_pos(struct kbr_open *open, unsigned int index)
-{
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
-
-	return &cursors->pos[kbr_cursors_index(cursors, index)];
-}
-
-/* Return the group's state for the partition of cursor @index, or NULL if the open is not a group member. */
-static inline struct kbr_devgroup_part *kbr_cursor_share(struct kbr_open *open, unsigned int index)
-{
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
-
-	return cursors->parts ? cursors->parts[kbr_cursors_index(cursors, index)] : NULL;
-}
-
-static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, unsigned int index)
-{
-	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
-
-	return sp ? sp->part : kbr_open_partition(open, index);
-}
-
-/* queue.c */
-int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file);
-void kbr_jobs_free(struct kbr_open_queue *queue);
-int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic);
-void kbr_jobs_move(struct kbr_open *open);
-
-/* Return the wait queue that is woken when the open may have records to read. */
-static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
-{
-	struct kbr_open_group *group = kbr_open_group(open);
-
-	if (group)
-		return &group->member.wait;
-	return open->part ? &open->part->wait : &kbr_open_topic(open)->wait;
-}
-
-/* chardev.c */
 int kbr_open_check_access(const struct kbr_topic *topic, const struct cred *cred, fmode_t mode);
 void kbr_open_detach(struct kbr_open *open);
 void kbr_open_free(struct kbr_open *open);
-ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again);
-int kbr_open_wait_records(struct kbr_open *open);
-
-/* splice.c */
-ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_info *pipe,
-			     size_t len, unsigned int flags);
-ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, loff_t *ppos,
-			      size_t len, unsigned int flags);
-
-/* quota.c */
-void kbr_open_init_quota(struct kbr_open *open);
-void kbr_open_end_quota(struct kbr_open *open);
-u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t bytes);
-bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind);
-int kbr_open_wait_quota(struct kbr_open *open, enum kbr_quota_kind kind, bool nonblock);
-
-/** kbr_open_has_quotas() - true if any cgroup has a quota at this broker; otherwise callers skip quota.c */
-static inline bool kbr_open_has_quotas(const struct kbr_open *open)
-{
-	return unlikely(kbr_cgroup_quotas_used(&kbr_open_topic(open)->broker->quotas->cgroups));
-}
-
-/* reader.c */
-int kbr_open_init_reader(struct kbr_open *open);
-void kbr_open_destroy_reader(struct kbr_open *open);
-int kbr_reader_grow(struct kbr_open *open);
-int kbr_reader_adopt(struct kbr_open *open);
-void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old);
-void kbr_reader_move_member(struct kbr_open *open, struct kbr_devgroup_part *begun);
-void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset);
-void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset);
-bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset);
-int kbr_reader_look_remote(struct kbr_open *open, unsigned int index,
-			   struct kbr_remote_chunk **chunk);
-void kbr_reader_took_remote(struct kbr_open *open, unsigned int index,
-			    struct kbr_remote_chunk *chunk);
-void kbr_reader_look(struct kbr_open *open);
-void kbr_reader_forget_remote(struct kbr_open *open);
-int kbr_reader_await_controller(const struct kbr_partition *part);
-int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds);
-int kbr_reader_check_start(struct kbr_open *open, unsigned int index);
-int kbr_reader_next(struct kbr_open *open);
-void kbr_reader_consume(struct kbr_open *open);
-ssize_t kbr_reader_read(struct kbr_open *open, struct kbr_partition *part, struct kbr_log_pos *pos,
-			struct iov_iter *to, size_t *room, struct kbr_log_committed *committed);
-ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want);
-ssize_t kbr_reader_keep_chunk(struct kbr_open *open, const struct kbr_remote_chunk *chunk);
-s64 kbr_reader_end(const struct kbr_open *open, struct kbr_partition *part);
-size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t len,
-		       struct iov_iter *to);
-void kbr_reader_drop(struct kbr_open *open);
-bool kbr_reader_ready(struct kbr_open *open);
-s64 kbr_reader_position(struct kbr_open *open, unsigned int index);
-void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset);
-s64 kbr_reader_skip_gap(struct kbr_open *open);
-
-/* snapshot.c */
-int kbr_snapshot_open(struct kbr_open *open);
-bool kbr_snapshot_is_read(struct kbr_open *open);
-int kbr_snapshot_eof(struct kbr_open *open);
-
-/* A ".now" device stops at the end offsets from the time of its open(). Is @offset of partition @index past them? */
-static inline bool kbr_snapshot_excludes(const struct kbr_reader *reader, unsigned int index, s64 offset)
-{
-	return unlikely(reader->ends) && (index >= reader->ends_count || offset >= reader->ends[index]);
-}
-
-/* writer.c */
-void kbr_open_init_writer(struct kbr_open *open);
-void kbr_open_destroy_writer(struct kbr_open *open);
-int kbr_writer_reserve(struct kbr_writer *writer, size_t size, size_t keep);
-void *kbr_writer_reserve_page(struct kbr_writer *writer);
-int kbr_writer_reserve_stage(struct kbr_writer *writer, size_t size, size_t keep);
-void kbr_writer_trim(struct kbr_writer *writer);
-bool kbr_writer_can_commit(struct kbr_open *open);
-size_t kbr_writer_batch_max(const struct kbr_open *open);
-struct kbr_partition *kbr_writer_pick(struct kbr_open *open);
-int kbr_writer_wait_held(struct kbr_open *open, struct kbr_write *write);
-int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
-			     struct kbr_produce *produce, struct kbr_write *write);
-int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
-			  struct kbr_produce *produce, struct kbr_write *write);
-int kbr_writer_append_one(struct kbr_open *open, void *buf, size_t size, struct kbr_write *write);
-int kbr_writer_append_built(struct kbr_open *open, struct kbr_batch_builder *bld,
-			    struct kbr_write *write);
-int kbr_writer_check_room(struct kbr_open *open, const void *buf, size_t len);
-int kbr_writer_fail(struct kbr_writer *writer, int err);
-int kbr_writer_check(struct kbr_open *open);
-void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *write);
-int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync);
-int kbr_writer_sync(struct kbr_open *open, bool durable);
-int kbr_writer_close(struct kbr_open *open);
-s64 kbr_writer_end(struct kbr_open *open, unsigned int index);
-
-/* round.c */
-long kbr_ioctl_write_round(struct kbr_open *open, void __user *arg);
-
-/* txn.c */
-long kbr_open_begin_txn(struct kbr_open *open, void __user *arg);
-long kbr_open_join_txn(struct file *device, s32 fd);
-/** kbr_open_fail_txn() - forbid the commit of the open's transaction, if any, after a failed write; any lock */
-void kbr_open_fail_txn(struct kbr_open *open, int err);
-/** kbr_writer_check_txn() - -ECANCELED if the writer's transaction accepts no writes, else 0; needs writer.lock */
-int kbr_writer_check_txn(const struct kbr_writer *writer);
-int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
-			  struct kbr_produce *produce, struct kbr_write *write);
-
-/**
- * kbr_writer_append() - append what @produce holds to @part, in the open's transaction if it has one
- *
- * The arguments, context and return values are those of kbr_writer_append_now().
- */
-static inline int kbr_writer_append(struct kbr_open *open, struct kbr_partition *part,
-				    struct kbr_produce *produce, struct kbr_write *write)
-{
-	if (unlikely(part->replicas))
-		return kbr_writer_append_member(open, part, produce, write);
-	if (unlikely(open->writer.txn_member.txn))
-		return kbr_writer_append_txn(open, part, produce, write);
-	return kbr_writer_append_now(open, part, produce, write);
-}
-
-/* lines.c, record.c, batch.c: under the reader's or the writer's lock */
-ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to);
-ssize_t kbr_lines_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
-int kbr_lines_finish(struct kbr_open *open, struct kbr_write *write);
-void kbr_lines_forget_killed(struct kbr_writer *writer);
-ssize_t kbr_record_copy(const struct kbr_record *rec, s32 partition, s32 leader_epoch, u32 flags, struct iov_iter *to);
-ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to);
-ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
-int kbr_record_user_size(const struct kbr_record *rec, size_t *size, u32 *headers_len);
-ssize_t kbr_batch_read(struct kbr_open *open, struct iov_iter *to);
-ssize_t kbr_batch_write(struct kbr_open *open, struct kbr_partition *part, struct iov_iter *from,
-			struct kbr_write *write);
-int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next);
-
-/* member.c: member of a group */
-int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const struct kbr_str *name);
-void kbr_member_free(struct kbr_open_group *group);
-int kbr_member_prepare(struct kbr_open *open, struct kbr_topic *topic);
-bool kbr_member_claim(struct kbr_open *open);
-void kbr_member_move(struct kbr_open *open);
-int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
-void kbr_member_exit(struct kbr_open *open);
-void kbr_member_look(struct kbr_open *open);
-int kbr_member_commit(struct kbr_open *open);
-void kbr_open_drop_line(struct kbr_open *open);
-int kbr_member_rewind(struct kbr_open *open, u32 partition, s64 offset);
-int kbr_member_open_progress(struct kbr_open *open);
-
-/* reopen.c */
-int kbr_reopen_init(void);
-void kbr_reopen_exit(void);
-void kbr_reopen_add(struct kbr_open *open, const struct cred *cred);
-void kbr_reopen_close(struct kbr_open *open);
-struct kbr_topic *kbr_reopen_find(const struct kbr_open *open);
-s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic);
-int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic);
-void kbr_reopen_wait_claims(const struct kbr_open *open);
-
-/**
- * enum kbr_patience - how a call waits for a broker that does not run
- * @KBR_WAIT_NEVER: not at all
- * @KBR_WAIT_RESTART: through a restart, and then up to delivery.timeout.ms for the open's move
- * @KBR_WAIT_STOP: an open that only writes also waits that long after a plain stop
- * @KBR_WAIT_READ: through a restart, and then for the move without a limit
- */
-enum kbr_patience { KBR_WAIT_NEVER, KBR_WAIT_RESTART, KBR_WAIT_STOP, KBR_WAIT_READ };
-
-/* pause.c */
-void kbr_open_wait_moved(struct kbr_open *open);
-enum kbr_patience kbr_file_patience(const struct file *file, enum kbr_patience least);
-int kbr_open_await_return(struct kbr_open *open, enum kbr_patience patience);
-bool kbr_open_again(struct kbr_open *open, long *ret);
-void kbr_relay_set(struct kbr_open *open, struct kbr_relay *relay, wait_queue_head_t *queue);
-__poll_t kbr_open_poll_left(struct kbr_open *open, __poll_t mask, __poll_t paused);
-
-/** kbr_open_enter() - keep @open at its present broker until kbr_open_exit(); returns @open */
-static inline struct kbr_open *kbr_open_enter(struct kbr_open *open)
-{
-	if (unlikely(atomic_add_negative(1, &open->calls)))
-		kbr_open_wait_moved(open);
-	return open;
-}
-
-/** kbr_open_exit() - undo kbr_open_enter(); any context */
-static inline void kbr_open_exit(struct kbr_open *open)
-{
-	smp_mb__before_atomic();	/* pairs with the cmpxchg in kbr_reopen_step() */
-	atomic_dec(&open->calls);
-}
-
-/** kbr_open_is_left() - true if the topic was deleted or the broker has begun to stop */
-static inline bool kbr_open_is_left(const struct kbr_open *open)
-{
-	const struct kbr_topic *topic = kbr_open_topic(open);
-
-	return unlikely(READ_ONCE(topic->state) >= KBR_TOPIC_DELETING ||
-			READ_ONCE(topic->broker->dead) ||
-			kbr_broker_state(topic->broker) != KBR_BROKER_RUNNING);
-}
-
-/**
- * kbr_open_await() - if the open's broker does not run, wait until the open has moved to the next
- * @open: the open
- * @patience: how long to wait
- *
- * Context: the caller has entered the open once, and holds no lock. The wait exits the open.
- * Return: 0; -ENODATA P12 applies; -EAGAIN with KBR_WAIT_NEVER; -ERESTARTSYS; -ENODEV the time is
- * over; an error of open() that keeps the open from moving.
- */
-static inline int kbr_open_await(struct kbr_open *open, enum kbr_patience patience)
-{
-	return kbr_open_is_left(open) ? kbr_open_await_return(open, patience) : 0;
-}
-
-/** kbr_open_await_running() - kbr_open_await() for a call that P12 fails with -ENODEV */
-static inline int kbr_open_await_running(struct kbr_open *open, enum kbr_patience patience)
-{
-	int err = kbr_open_await(open, patience);
-
-	return err == -ENODATA ? -ENODEV : err;
-}
-
-/** kbr_relay_poll() - in poll(), make sure that @queue wakes the pollers of @open, if it has any */
-static inline void kbr_relay_poll(struct kbr_open *open, struct kbr_relay *relay,
-				  wait_queue_head_t *queue)
-{
-	if (!list_empty(&open->wait.head) &&
-	    (READ_ONCE(relay->queue) != queue || list_empty(&relay->entry.entry)))
-		kbr_relay_set(open, relay, queue);
-}
-
-/* async.c */
-int kbr_async_init(void);
-void kbr_async_exit(void);
-struct kbr_async *kbr_async_alloc(struct kbr_open *open, struct kiocb *iocb);
-ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, ssize_t ret);
-/** kbr_async_put() - drop a reference; this frees an @async that was never started */
-void kbr_async_put(struct kbr_async *async);
-
-/* ioctl.c */
-long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg);
 
 #endif /* _KBR_CHARDEV_OPEN_H */

@@ -8,7 +8,9 @@
 
 #include "broker/broker.h"
 #include "broker/pause.h"
+#include "broker/replica.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
 
 static bool kbr_writers_wait = true;
 
@@ -28,6 +30,41 @@ static const struct kernel_param_ops kbr_writers_wait_ops = {
 module_param_cb(writers_wait, &kbr_writers_wait_ops, &kbr_writers_wait, 0644);
 MODULE_PARM_DESC(writers_wait,
 		 "whether writers with open devices wait for a stopped broker to restart; N ends such waits, so that the module can be unloaded");
+
+/** kbr_open_successor() - get the topic in which @open goes on; returns as kbr_topic_successor() */
+struct kbr_topic *kbr_open_successor(const struct kbr_open *open)
+{
+	const struct kbr_topic *old = kbr_open_topic(open);
+
+	if (READ_ONCE(open->reopen.refused) ||
+	    ((open->handle.mode & FMODE_READ) && kbr_broker_pause(old->broker) == KBR_PAUSE_NONE))
+		return ERR_PTR(-ENODEV);
+	return kbr_topic_successor(old);
+}
+
+/**
+ * kbr_pause_intact() - find the offset up to which a partition has kept its records in a restart
+ * @old: the partition before the restart
+ * @topic: its topic after the restart
+ *
+ * Return: that offset; S64_MAX if missing records may come back from another broker or a repair.
+ */
+s64 kbr_pause_intact(struct kbr_partition *old, struct kbr_topic *topic)
+{
+	struct kbr_partition *part = kbr_topic_partition(topic, old->index);
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+	s32 found;
+	s64 end;
+
+	if (old->replicas && (!kbr_replica_get(old, &state, &role) || state.replicas.count != 1 ||
+			      state.replicas.id[0] != old->topic->broker->id))
+		return S64_MAX;
+	if (READ_ONCE(topic->config.mirror) || kbr_partition_is_lost(part) ||
+	    kbr_partition_epoch_end(part, kbr_partition_leader_epoch(old), &found, &end))
+		return S64_MAX;
+	return end < 0 ? kbr_log_end(&part->log) : end;
+}
 
 /** kbr_open_wait_moved() - the slow path of kbr_open_enter() */
 void kbr_open_wait_moved(struct kbr_open *open)
@@ -56,7 +93,7 @@ static int kbr_open_outlook(struct kbr_open *open, enum kbr_patience patience)
 	if (!kbr_open_is_left(open))
 		return 0;
 	pause = kbr_broker_pause(kbr_open_topic(open)->broker);
-	topic = kbr_reopen_find(open);
+	topic = kbr_open_successor(open);
 	if (IS_ERR(topic))
 		return -ENODATA;
 	kbr_topic_put(topic);

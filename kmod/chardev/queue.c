@@ -11,33 +11,16 @@
 #include "auth/access.h"
 #include "broker/mode.h"
 #include "broker/cluster.h"
+#include "chardev/ioctl.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/queue.h"
+#include "chardev/queue_worker.h"
+#include "chardev/quota.h"
+#include "chardev/record.h"
+#include "chardev/reopen.h"
 #include "chardev/words.h"
 #include "share/worker.h"
-
-/* Bytes of an answer that are kept: the longest reason, and ample room for the words before it */
-#define KBR_JOBS_ANSWER_MAX	(KBROKER_REASON_MAX + 128)
-
-/**
- * struct kbr_open_queue - the part of an open that is a worker
- * @worker: the worker's state in the queue (reader lock)
- * @node: the queue's node, a reference
- * @explicit: KBROKER_WORKER_EXPLICIT (reader lock; READ_ONCE)
- * @pending: bytes of an unfinished answer in @answer (reader lock; READ_ONCE)
- * @answer: the text of an answer and a NUL; only an open for writing has room for it (reader lock)
- */
-struct kbr_open_queue {
-	struct kbr_worker worker;
-	struct kbr_devnode_group *node;
-	bool explicit;
-	u32 pending;
-	char answer[];
-};
-
-static bool kbr_jobs_is_admin(const struct kbr_topic *topic, const struct cred *cred)
-{
-	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(topic->broker->uid));
-}
 
 /* J16, J20: a process that can both add and accept jobs may also cancel one. */
 static bool kbr_jobs_may_change(struct kbr_open *open, const struct kbr_share_ack *ack)
@@ -524,86 +507,6 @@ static const struct file_operations kbr_jobs_fops = {
 	.unlocked_ioctl	= kbr_jobs_ioctl,
 	.compat_ioctl	= compat_ptr_ioctl,
 };
-
-/* Make a worker for @open in @topic. Returns it, or an ERR_PTR() as kbr_jobs_open(). */
-static struct kbr_open_queue *kbr_jobs_create(struct kbr_open *open, struct kbr_topic *topic,
-					      const struct kbr_str *name, bool words)
-{
-	struct kbr_open_queue *queue;
-	int err;
-
-	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
-	if (!queue)
-		return ERR_PTR(-ENOMEM);
-	err = kbr_worker_open(&queue->worker, topic, name, &open->handle,
-			      kbr_jobs_is_admin(topic, current_cred()));
-	if (err) {
-		kfree(queue);
-		return ERR_PTR(err == -ENODEV ? -ENXIO : err);
-	}
-	queue->explicit = words;
-	queue->worker.rewinds = words;
-	return queue;
-}
-
-/** kbr_jobs_free() - close the worker @queue, which may be NULL */
-void kbr_jobs_free(struct kbr_open_queue *queue)
-{
-	if (!queue)
-		return;
-	kbr_worker_close(&queue->worker);
-	if (queue->node)
-		kbr_devnode_put_group(queue->node);
-	kfree(queue);
-}
-
-/** kbr_jobs_prepare() - S8: open the queue again after a restart; -EACCES, or as kbr_jobs_open() */
-int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic)
-{
-	struct kbr_worker *old = &open->queue->worker;
-	struct kbr_open_queue *queue;
-	u32 i;
-
-	if (!kbr_process_may_group(open->reopen.cred, topic->broker, &old->queue->group))
-		return -EACCES;
-	queue = kbr_jobs_create(open, topic, &old->queue->group, old->rewinds);
-	if (IS_ERR(queue))
-		return PTR_ERR(queue);
-	open->reopen.queue = queue;
-	/* No call changes the held jobs of a queue that is gone, so this needs no lock. */
-	for (i = 0; i < old->count; i++) {
-		struct kbr_worker_job *job = &old->held[i];
-		struct kbr_share_part *sp = xa_load(&old->queue->parts, job->partition);
-
-		/* Unread jobs can be dropped only from the end, so none may follow a lost one. */
-		if (!job->holder || (i > READ_ONCE(old->read) && !job[-1].holder) || !sp ||
-		    xa_load(&sp->last_holders, job->offset) != xa_mk_value(old->holder->id) ||
-		    job->offset >= kbr_reopen_intact(sp->part, topic) ||
-		    !kbr_share_holder_reclaim(queue->worker.holder, job->partition, job->offset,
-					      /* The old broker has stopped. */
-					      job->attempt, data_race(old->lock_ms)))
-			job->holder = 0;
-		else
-			job->holder = queue->worker.holder->id;
-	}
-	return 0;
-}
-
-/** kbr_jobs_move() - exchange the open's worker with the prepared one; reader lock held */
-void kbr_jobs_move(struct kbr_open *open)
-{
-	struct kbr_open_queue *queue = open->reopen.queue, *old = open->queue;
-
-	kbr_worker_succeed(&queue->worker, &old->worker, open->reader.done);
-	swap(queue->node, old->node);
-	queue->explicit = old->explicit;
-	queue->pending = old->pending;
-	memcpy(queue->answer, old->answer, old->pending);
-	WRITE_ONCE(open->queue, queue);
-	open->reopen.queue = old;
-	if (open->reopen.read && !queue->explicit)
-		kbr_worker_accept(&queue->worker);
-}
 
 /**
  * kbr_jobs_open() - make a new open a worker

@@ -9,6 +9,7 @@
 #include <linux/sched/signal.h>
 
 #include "chardev/open.h"
+#include "chardev/quota.h"
 #include "kbr_workqueue.h"
 
 /* The longest time between two quota checks of a throttled caller, ms */

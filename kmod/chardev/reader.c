@@ -4,7 +4,7 @@
  * for lines and records, the batch that is being read. That batch is loaded as a whole, its checksum is verified, and
  * it is decompressed if necessary.
  *
- * This file neither waits nor knows the formats: chardev.c and splice.c wait;
+ * This file neither waits nor knows the formats: read.c and splice.c wait;
  * lines.c, record.c and batch.c copy records to the user.
  */
 #include <linux/mm.h>
@@ -14,7 +14,10 @@
 
 #include "broker/cluster.h"
 #include "broker/replica.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/reader.h"
 #include "storage/txn_skip.h"
 
 /* Buffer sizes: a reader at the end of the log loads a record or two at a time, a lagging reader loads in bulk. */
@@ -326,7 +329,7 @@ void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old)
 	s64 end, at;
 
 	for (i = 0; cursors && i < cursors->count; i++) {
-		end = kbr_reopen_intact(kbr_topic_partition(old, first + i), kbr_open_topic(open));
+		end = kbr_pause_intact(kbr_topic_partition(old, first + i), kbr_open_topic(open));
 		at = cursors->pos[i].offset;
 		if (at > end && !kbr_snapshot_excludes(reader, i, cursors->positions[i])) {
 			at = cursors->positions[i];
@@ -985,6 +988,21 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 	}
 	rcu_read_unlock();
 	return ready;
+}
+
+/* Has the reader of a ".now" node reached all its ends? Any context. */
+bool kbr_snapshot_is_read(struct kbr_open *open)
+{
+	struct kbr_reader *reader = &open->reader;
+	struct kbr_cursors *cursors;
+	unsigned int i = 0;
+
+	rcu_read_lock();
+	cursors = rcu_dereference(reader->cursors);
+	while (i < reader->ends_count && READ_ONCE(cursors->positions[i]) >= reader->ends[i])
+		i++;
+	rcu_read_unlock();
+	return i == reader->ends_count;
 }
 
 /*

@@ -10,6 +10,9 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "chardev/open.h"
+#include "chardev/reader.h"
+#include "chardev/record.h"
+#include "chardev/writer.h"
 #include "codec/murmur2.h"
 #include "codec/varint.h"
 

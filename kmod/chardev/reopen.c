@@ -34,7 +34,13 @@
 #include "broker/pause.h"
 #include "broker/replica.h"
 #include "broker/replica_defer.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/queue_worker.h"
+#include "chardev/reader.h"
+#include "chardev/reopen.h"
+#include "chardev/writer.h"
 
 /* How long members and workers wait for each other's claims, ms */
 #define KBR_REOPEN_CLAIM_MS	2000
@@ -53,41 +59,6 @@ static unsigned int kbr_reopen_claimants;
 static DECLARE_WORK(kbr_reopen_scan_work, kbr_reopen_scan);
 static struct workqueue_struct *kbr_reopen_wq;
 
-/** kbr_reopen_find() - get the topic in which @open goes on; returns as kbr_topic_successor() */
-struct kbr_topic *kbr_reopen_find(const struct kbr_open *open)
-{
-	const struct kbr_topic *old = kbr_open_topic(open);
-
-	if (READ_ONCE(open->reopen.refused) ||
-	    ((open->handle.mode & FMODE_READ) && kbr_broker_pause(old->broker) == KBR_PAUSE_NONE))
-		return ERR_PTR(-ENODEV);
-	return kbr_topic_successor(old);
-}
-
-/**
- * kbr_reopen_intact() - find the offset up to which a partition has kept its records in a restart
- * @old: the partition before the restart
- * @topic: its topic after the restart
- *
- * Return: that offset; S64_MAX if missing records may come back from another broker or a repair.
- */
-s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic)
-{
-	struct kbr_partition *part = kbr_topic_partition(topic, old->index);
-	enum kbroker_replica_role role;
-	struct kbr_replica_state state;
-	s32 found;
-	s64 end;
-
-	if (old->replicas && (!kbr_replica_get(old, &state, &role) || state.replicas.count != 1 ||
-			      state.replicas.id[0] != old->topic->broker->id))
-		return S64_MAX;
-	if (READ_ONCE(topic->config.mirror) || kbr_partition_is_lost(part) ||
-	    kbr_partition_epoch_end(part, kbr_partition_leader_epoch(old), &found, &end))
-		return S64_MAX;
-	return end < 0 ? kbr_log_end(&part->log) : end;
-}
-
 /* W5: of the writes before the restart, only their ends and a possible loss carry over. */
 static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 {
@@ -101,7 +72,7 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 		written = &writer->written[i];
 		part = open->part ?: kbr_topic_partition(old, i);
 		writer->lost |= kbr_writer_end(open, i) >
-				kbr_reopen_intact(part, kbr_open_topic(open));
+				kbr_pause_intact(part, kbr_open_topic(open));
 		if (written->forwarded)
 			kept &= kbr_forwarded_fate(written->forwarded) > 0;
 		if (written->unsettled)
@@ -278,7 +249,7 @@ static void kbr_reopen_put(struct kbr_open *open)
 /* Try to move @open, and wake its calls. Returns the ms until the next try, or 0 for none. */
 static unsigned int kbr_reopen_try(struct kbr_open *open)
 {
-	struct kbr_topic *topic = kbr_reopen_find(open);
+	struct kbr_topic *topic = kbr_open_successor(open);
 	struct kbr_reopen *reopen = &open->reopen;
 	int err = 0;
 

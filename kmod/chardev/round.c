@@ -13,7 +13,12 @@
 #include <linux/uio.h>
 
 #include "broker/replica.h"
+#include "chardev/batch.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/quota.h"
+#include "chardev/round.h"
+#include "chardev/writer.h"
 #include "devtxns/devtxn_write.h"
 #include "kbr_compat.h"
 

@@ -4,6 +4,8 @@
 
 #include "broker/replica.h"
 #include "chardev/open.h"
+#include "chardev/reader.h"
+#include "chardev/snapshot.h"
 
 /* E4: a follower learns of a commit later than the writer does, so it asks its leader for the end. */
 static int kbr_snapshot_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds)
@@ -55,21 +57,6 @@ int kbr_snapshot_open(struct kbr_open *open)
 	}
 	mutex_unlock(&reader->lock);
 	return err;
-}
-
-/* Has the reader of a ".now" node reached all its ends? Any context. */
-bool kbr_snapshot_is_read(struct kbr_open *open)
-{
-	struct kbr_reader *reader = &open->reader;
-	struct kbr_cursors *cursors;
-	unsigned int i = 0;
-
-	rcu_read_lock();
-	cursors = rcu_dereference(reader->cursors);
-	while (i < reader->ends_count && READ_ONCE(cursors->positions[i]) >= reader->ends[i])
-		i++;
-	rcu_read_unlock();
-	return i == reader->ends_count;
 }
 
 /* P12, E3: read() returns this result when no more records will come. */

@@ -14,7 +14,14 @@
 #include <linux/splice.h>
 #include <linux/wait_bit.h>
 
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/pause.h"
+#include "chardev/quota.h"
+#include "chardev/read.h"
+#include "chardev/reader.h"
+#include "chardev/splice.h"
+#include "chardev/writer.h"
 
 /**
  * struct kbr_splice_turn - keeps other splices with devices from one end of a pipe while the pipe is unlocked

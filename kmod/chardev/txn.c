@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Transaction descriptors, and the writes of opens that have joined a transaction: T4 to T14 of the ABI.
+ * Transaction descriptors, and how opens join them: T4 to T14 of the ABI. writer.c has the writes.
  * Members of groups join here too (X1).
  * devtxns/devtxn.h explains device transactions.
  */
@@ -12,12 +12,11 @@
 #include <linux/uaccess.h>
 
 #include "broker/cluster.h"
+#include "chardev/lines.h"
+#include "chardev/member.h"
 #include "chardev/open.h"
+#include "chardev/txn.h"
 #include "devtxns/devtxn_read.h"
-#include "devtxns/devtxn_write.h"
-
-/* How often an append may ask whether its partition belongs to the transaction */
-#define KBR_TXN_ASKS_MAX	8
 
 /* ---- the descriptor ---- */
 
@@ -242,57 +241,4 @@ long kbr_open_join_txn(struct file *device, s32 fd)
 	kbr_devtxn_put(txn);
 	fput(file);
 	return err;
-}
-
-void kbr_open_fail_txn(struct kbr_open *open, int err)
-{
-	struct kbr_devtxn *txn;
-
-	if (err == -EAGAIN || err == -ERESTARTSYS)
-		return;
-	rcu_read_lock();
-	txn = READ_ONCE(open->writer.txn_member.txn);
-	if (txn)
-		kbr_devtxn_fail(txn, err);
-	rcu_read_unlock();
-}
-
-/* ---- writes ---- */
-
-int kbr_writer_check_txn(const struct kbr_writer *writer)
-{
-	struct kbr_devtxn *txn = writer->txn_member.txn;
-
-	return txn && (READ_ONCE(txn->step) != KBR_DEVTXN_OPEN || kbr_devtxn_look(txn)) ? -ECANCELED : 0;
-}
-
-int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
-			  struct kbr_produce *produce, struct kbr_write *write)
-{
-	struct kbr_devtxn_part *at;
-	unsigned int asked = 0;
-	int err;
-
-	produce->final = write->final;
-	err = kbr_devtxn_write_begin(open->writer.txn_member.txn, part, produce, write->at_once, &at);
-	if (err)
-		return err == -EINTR ? -ERESTARTSYS : err;
-	do {
-		err = kbr_writer_append_now(open, part, produce, write);
-		if (err != -ENOTCONN || asked++ == KBR_TXN_ASKS_MAX)
-			break;
-		err = kbr_devtxn_write_again(at, produce);
-	} while (!err);
-	kbr_devtxn_write_end(at, produce, err, !write->forwarded);
-	switch (err) {
-	case -EINTR:
-		return -ERESTARTSYS;
-	case -EKEYEXPIRED:
-	case -EILSEQ:
-	case -EUNATCH:
-	case -ENOTCONN:
-		return -ECANCELED;	/* the transaction timed out, or an administrator aborted it */
-	default:
-		return err;
-	}
 }

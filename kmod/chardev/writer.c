@@ -13,6 +13,8 @@
 #include "broker/replica.h"
 #include "broker/replica_proof.h"
 #include "chardev/open.h"
+#include "chardev/writer.h"
+#include "devtxns/devtxn_write.h"
 #include "remote/forward_keep.h"
 #include "share/drain.h"
 
@@ -748,37 +750,6 @@ int kbr_writer_sync(struct kbr_open *open, bool durable)
 	return READ_ONCE(writer->broken) ?: err;
 }
 
-/**
- * kbr_writer_close() - make the unfinished line a record, and wait for it as a write does
- * @open: the open; the caller is the last to use it
- *
- * If the append fails, the line is dropped, unless the broker stops: then it stays for
- * the next start. If only the wait fails, the line may be stored nevertheless.
- *
- * Context: no lock held; only a fatal signal ends the wait.
- * Return: 0; kbr_writer_append()'s and kbr_writer_settle()'s errors.
- */
-int kbr_writer_close(struct kbr_open *open)
-{
-	struct kbr_writer *writer = &open->writer;
-	struct kbr_write write = { .final = true };
-	int err;
-
-	if (!READ_ONCE(writer->pending))
-		return 0;
-	mutex_lock(&writer->lock);
-	err = kbr_lines_finish(open, &write);
-	if (err && !(err == -ENODEV && kbr_open_is_left(open)))
-		WRITE_ONCE(writer->pending, 0);
-	mutex_unlock(&writer->lock);
-	if (!err)
-		err = kbr_writer_settle(open, &write, false);
-	if (err)
-		kbr_open_fail_txn(open, err);
-	kbr_write_end(&write);
-	return err;
-}
-
 /** kbr_writer_end() - one past the last record written to @index, or -1; writer lock held */
 s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
 {
@@ -789,4 +760,60 @@ s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
 	if (writer->written[index].kept && READ_ONCE(writer->written[index].forwarded->resent))
 		return -1;
 	return writer->written[index].end ?: writer->written[index].former_end ?: -1;
+}
+
+/* ---- in a transaction ---- */
+
+/* How often an append may ask whether its partition belongs to the transaction */
+#define KBR_TXN_ASKS_MAX	8
+
+void kbr_open_fail_txn(struct kbr_open *open, int err)
+{
+	struct kbr_devtxn *txn;
+
+	if (err == -EAGAIN || err == -ERESTARTSYS)
+		return;
+	rcu_read_lock();
+	txn = READ_ONCE(open->writer.txn_member.txn);
+	if (txn)
+		kbr_devtxn_fail(txn, err);
+	rcu_read_unlock();
+}
+
+int kbr_writer_check_txn(const struct kbr_writer *writer)
+{
+	struct kbr_devtxn *txn = writer->txn_member.txn;
+
+	return txn && (READ_ONCE(txn->step) != KBR_DEVTXN_OPEN || kbr_devtxn_look(txn)) ? -ECANCELED : 0;
+}
+
+int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
+			  struct kbr_produce *produce, struct kbr_write *write)
+{
+	struct kbr_devtxn_part *at;
+	unsigned int asked = 0;
+	int err;
+
+	produce->final = write->final;
+	err = kbr_devtxn_write_begin(open->writer.txn_member.txn, part, produce, write->at_once, &at);
+	if (err)
+		return err == -EINTR ? -ERESTARTSYS : err;
+	do {
+		err = kbr_writer_append_now(open, part, produce, write);
+		if (err != -ENOTCONN || asked++ == KBR_TXN_ASKS_MAX)
+			break;
+		err = kbr_devtxn_write_again(at, produce);
+	} while (!err);
+	kbr_devtxn_write_end(at, produce, err, !write->forwarded);
+	switch (err) {
+	case -EINTR:
+		return -ERESTARTSYS;
+	case -EKEYEXPIRED:
+	case -EILSEQ:
+	case -EUNATCH:
+	case -ENOTCONN:
+		return -ECANCELED;	/* the transaction timed out, or an administrator aborted it */
+	default:
+		return err;
+	}
 }

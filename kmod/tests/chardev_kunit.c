@@ -13,6 +13,15 @@
 #include <linux/uio.h>
 
 #include "broker/replica.h"
+#include "chardev/ioctl.h"
+#include "chardev/lines.h"
+#include "chardev/member.h"
+#include "chardev/pause.h"
+#include "chardev/read.h"
+#include "chardev/reader.h"
+#include "chardev/reopen.h"
+#include "chardev/write.h"
+#include "chardev/writer.h"
 #include "tests/lib/broker_test.h"
 #include "chardev/async.h"
 #include "chardev/open.h"
@@ -495,7 +504,7 @@ static void kbr_chardev_test_stop_fails(struct kunit *test)
 
 static int kbr_chardev_test_reopen(struct kbr_open *open)
 {
-	struct kbr_topic *topic = kbr_reopen_find(open);
+	struct kbr_topic *topic = kbr_open_successor(open);
 	int err;
 
 	if (IS_ERR_OR_NULL(topic))

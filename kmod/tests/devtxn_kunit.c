@@ -8,6 +8,10 @@
 #include <linux/uio.h>
 
 #include "base/limits.h"
+#include "chardev/lines.h"
+#include "chardev/read.h"
+#include "chardev/reader.h"
+#include "chardev/writer.h"
 #include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/kafka_error.h"

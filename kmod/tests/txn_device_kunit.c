@@ -8,6 +8,11 @@
 #include <linux/uio.h>
 
 #include "broker/partition_lag.h"
+#include "chardev/batch.h"
+#include "chardev/member.h"
+#include "chardev/read.h"
+#include "chardev/reader.h"
+#include "chardev/writer.h"
 #include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/batch.h"
