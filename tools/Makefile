@@ -23,8 +23,8 @@ CONFDIR	?= $(if $(filter /usr /usr/local,$(PREFIX)),,$(PREFIX))/etc/kbroker
 PKG_CONFIG ?= pkg-config
 RST2MAN	?= rst2man
 PACKAGES := libnl-3.0 libnl-genl-3.0 zlib liblz4 libzstd nettle jansson
-# The command needs only the header of GnuTLS, and loads the library on demand.
-NEEDED	:= $(PACKAGES) gnutls
+# The command needs only the headers of the others, and loads the libraries on demand.
+NEEDED	:= $(PACKAGES) gnutls libmicrohttpd 'libcurl >= 7.88'
 
 CFLAGS	?= -O2 -g
 WARN	:= -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wformat=2 \
@@ -86,7 +86,7 @@ DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c)) \
 	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,bulletin expiry log service trust) \
-	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls oom sandbox text)
+	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds ktls oom sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
 # kbroker-tokend needs libjose and libcurl
@@ -251,24 +251,6 @@ $(BUILD)/gen/config_names.h: $(TOP)/kmod/control/config.c $(TOP)/tools/configs/n
 	@awk -f $(TOP)/tools/configs/names.awk $< > $@.tmp
 	@mv $@.tmp $@
 
-# Each make runs this, and several may run at once. It writes the header only when that changes.
-define_if = line=$$($(PKG_CONFIG) $2 && printf '\043define $1'); \
-	[ -e $@ ] && [ "$$line" = "$$(cat $@)" ] || echo "$$line" >$@
-
-# Whether the library is there that serves the web page
-$(BUILD)/gen/web_config.h: FORCE
-	@mkdir -p $(dir $@)
-	@$(call define_if,KB_HAVE_MICROHTTPD,--exists libmicrohttpd)
-
-$(addprefix $(BUILD)/obj/web/,cmd_web.o server.o): $(BUILD)/gen/web_config.h
-
-# Whether libcurl is there, for backups in S3. Earlier versions lack options that they need.
-$(BUILD)/gen/have_curl.h: FORCE
-	@mkdir -p $(dir $@)
-	@$(call define_if,KB_HAVE_CURL,--atleast-version=7.88 libcurl)
-
-$(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o s3_issue_http.o): $(BUILD)/gen/have_curl.h
-
 $(BUILD)/completion/kbroker: $(TOP)/tools/completion/kbroker.bash
 	@mkdir -p $(dir $@)
 	@cp $< $@
@@ -293,9 +275,10 @@ $(BUILD)/man/kbroker-configs.7: $(CONFIGS_SRC) $(TOP)/tools/configs/man-page.sed
 
 packages:
 	@CC='$(CC)' $(TOP)/tools/build/compiler
-	@$(PKG_CONFIG) --exists $(NEEDED) || { \
-		echo "The tools need pkg-config and $(NEEDED): 'make tools' in $(TOP) installs or names their packages" >&2; \
-		exit 1; }
+	@for name in $(NEEDED); do $(PKG_CONFIG) --exists "$$name" || { \
+		echo "The tools need the headers of $$name, which $(PKG_CONFIG) does not find:" \
+		     "'make tools' in $(TOP) installs or names their package" >&2; \
+		exit 1; }; done
 
 install: all
 	install -D -m 0755 $(BUILD)/kbroker $(DESTDIR)$(SBINDIR)/kbroker
@@ -353,6 +336,6 @@ check: all
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all serve packages install uninstall check clean FORCE
+.PHONY: all serve packages install uninstall check clean
 -include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d) $(TOKEND_OBJ:.o=.d) $(CLIENT_OBJ:.o=.d)
 -include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d) $(MIRROR_OBJ:.o=.d)

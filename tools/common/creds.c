@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "creds.h"
-#include "formats.h"
 #include "text.h"
 
 /* Size limit of a file, in bytes */
@@ -124,10 +123,11 @@ static void free_pair(struct pair *pair)
 	gnutls_x509_privkey_deinit(pair->key);
 }
 
-static int no_certificate(const char *path, const gnutls_datum_t *data, char *why)
+#define CONVERT "convert other formats with openssl or keytool, and save the file as UTF-8"
+
+static int no_certificate(const char *path, char *why)
 {
-	return refuse(why, "there is no certificate in PEM form in %s%s", path,
-		      kt_format_explain(data->data, data->size, false));
+	return refuse(why, "there is no certificate in PEM form in %s: %s", path, CONVERT);
 }
 
 static int import_chain(struct pair *pair, const char *path, const gnutls_datum_t *data, char *why)
@@ -136,10 +136,10 @@ static int import_chain(struct pair *pair, const char *path, const gnutls_datum_
 	unsigned int count = 0;
 
 	if (gnutls_x509_crt_list_import2(&chain, &count, data, GNUTLS_X509_FMT_PEM, 0) < 0)
-		return no_certificate(path, data, why);
+		return no_certificate(path, why);
 	pair->chain = chain;
 	pair->count = count;
-	return count ? 0 : no_certificate(path, data, why);
+	return count ? 0 : no_certificate(path, why);
 }
 
 static int import_key(struct pair *pair, const char *path, const gnutls_datum_t *data, char *why)
@@ -155,8 +155,7 @@ static int import_key(struct pair *pair, const char *path, const gnutls_datum_t 
 		return refuse(why,
 			      "the private key in %s has a password: remove it with 'openssl pkey'%s",
 			      path, "");
-	return refuse(why, "there is no private key in PEM form in %s%s", path,
-		      kt_format_explain(data->data, data->size, true));
+	return refuse(why, "there is no private key in PEM form in %s: %s", path, CONVERT);
 }
 
 static bool is_for_key(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t key)
@@ -223,7 +222,7 @@ static int load_authorities(struct kt_creds *creds, const struct kt_files *files
 		return -1;
 	count = gnutls_certificate_set_x509_trust_mem(creds->gnutls, &data, GNUTLS_X509_FMT_PEM);
 	if (count <= 0)
-		err = no_certificate(files->client_ca, &data, why);
+		err = no_certificate(files->client_ca, why);
 	else if (strstr((const char *)data.data, crl_head) &&
 		 gnutls_certificate_set_x509_crl_mem(creds->gnutls, &data, GNUTLS_X509_FMT_PEM) <= 0)
 		err = refuse(why, "the revocation list in %s is malformed%s", files->client_ca, "");

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import time
 
-from backup_lib import PLACE, call, ends_with, fresh_broker
+from backup_lib import PLACE, ends_with, fresh_broker
 from device_lib import run, topic
 from history_lib import YEAR, add, forget_places, trim
 from hold_lib import GROUPS, OFTEN, SHORT, age, checked, reaches, starts
@@ -130,8 +130,6 @@ def main():
         forget_places()
 
 
-if "built without S3" in call("backup", "list", "s3://").stderr:
-    skip_all("built without libcurl")
 if not find_rclone():
     skip_all(MISSING)
 run(main)

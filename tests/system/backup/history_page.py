@@ -71,8 +71,6 @@ def main():
         pathlib.Path(CONFIG).unlink(missing_ok=True)
 
 
-if "built without S3" in call("backup", "list", "s3://").stderr:
-    skip_all("built without libcurl")
 if not find_rclone():
     skip_all(MISSING)
 run(main)

@@ -70,8 +70,9 @@ def orders():
           save("wide.ca", from_powershell(content("ca.pem").decode())))
     works("a file with a byte order mark and CRLF",
           save("marked", from_powershell(content("leaf.key", "leaf.pem", "middle.pem").decode(), "utf-8")), "marked")
-    refused("the key as the certificate", ["only a private key"], "server.key", "server.pem")
-    refused("a certificate without its key", ["only certificates"], key=save("lonely", content("server.pem")))
+    refused("the key as the certificate", ["no certificate in PEM form", "server.key"], "server.key", "server.pem")
+    refused("a certificate without its key", ["no private key in PEM form"],
+            key=save("lonely", content("server.pem")))
 
 
 def formats():
@@ -79,18 +80,20 @@ def formats():
     openssl("x509", "-in", "server.pem", "-outform", "DER", "-out", "a.cer")
     openssl("pkey", "-in", "server.key", "-outform", "DER", "-out", "a.der")
     openssl("pkey", "-in", "server.key", "-pubout", "-out", "a.pub")
+    no_certificate = ["no certificate in PEM form", "openssl or keytool"]
+    no_key = ["no private key in PEM form", "openssl or keytool"]
     for form in "PEM", "DER":
         openssl("crl2pkcs7", "-nocrl", "-certfile", "server.pem", "-outform", form, "-out", "a.p7b")
-        refused(f"PKCS#7 in {form}", ["PKCS#7", "openssl pkcs7"], "a.p7b")
+        refused(f"PKCS#7 in {form}", no_certificate, "a.p7b")
     save("a.jks", bytes.fromhex("feedfeed0000000200000000") + bytes(20))
-    refused("a Java keystore", ["JKS", "keytool -importkeystore"], "a.jks")
-    refused("a Java truststore", ["JKS", "keytool"], authority="a.jks")
-    refused("PKCS#12", ["PKCS#12", "openssl pkcs12"], "a.p12")
-    refused("a certificate in DER", ["DER", "openssl x509"], "a.cer")
-    refused("a key in DER", ["DER", "openssl pkey"], key=save("a.der", content("a.der")))
-    refused("a public key", ["public key"], key=save("a.pub", content("a.pub")))
-    refused("a request for a certificate", ["request"], "server.csr")
-    refused("a certificate that was cut", ["corrupt"], save("cut", content("server.pem")[:300]))
+    refused("a Java keystore", no_certificate, "a.jks")
+    refused("a Java truststore", no_certificate, authority="a.jks")
+    refused("PKCS#12", no_certificate, "a.p12")
+    refused("a certificate in DER", no_certificate, "a.cer")
+    refused("a key in DER", no_key, key=save("a.der", content("a.der")))
+    refused("a public key", no_key, key=save("a.pub", content("a.pub")))
+    refused("a request for a certificate", no_certificate, "server.csr")
+    refused("a certificate that was cut", no_certificate, save("cut", content("server.pem")[:300]))
 
 
 def passwords():

@@ -14,7 +14,7 @@ import subprocess
 import types
 
 import device_lib
-from backup_lib import PLACE, call, fresh_broker
+from backup_lib import PLACE, fresh_broker
 from convergence import Object
 from device_lib import BATCH, DEV, batch, kbroker, open_
 from hold_lib import OFTEN, options
@@ -122,8 +122,6 @@ def run_s3(main, *configs):
                     main(Service("--s3-config", S3_CONFIG), proxy)
                 finally:
                     os.unlink(S3_CONFIG)
-    if "built without S3" in call("backup", "list", "s3://").stderr:
-        skip_all("built without libcurl")
     if not find_rclone():
         skip_all(MISSING)
     device_lib.run(framed)

@@ -20,7 +20,7 @@ import threading
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 from device_lib import DEV, DIR, kbroker, run, topic
-from tap import equal, say, skip_all
+from tap import equal, say
 from waits import comes_true, wait_for
 
 SCRIPT = "<script>alert(1)</script><b onclick='x()'>&amp;"
@@ -325,6 +325,4 @@ def main():
 
 
 if __name__ == "__main__":
-    if subprocess.run(("kbroker", "web", "--listen", "x.invalid"), capture_output=True, text=True, check=False).stderr.find("was built without") >= 0:
-        skip_all("built without libmicrohttpd")
     run(main)

@@ -14,7 +14,7 @@ import tempfile
 
 from s3_lib import KEY_ID, MISSING, SECRET, Server, environment, find_rclone
 from s3_roles import ROLE, Gate, Issuer, printed_key
-from tap import equal, plan, say, skip, skip_all
+from tap import equal, plan, say, skip
 from waits import comes_true
 
 DRIVER = sys.argv[1]
@@ -281,8 +281,6 @@ def process(gate):
 
 with tempfile.TemporaryDirectory() as temporary:
     top = pathlib.Path(temporary)
-    if "built without S3" in run("", "list", ""):
-        skip_all("built without libcurl")
     choices()
     if find_rclone():
         file("data", top / "data/bucket/o")

@@ -403,8 +403,6 @@ def interruptions(server):
 
 with tempfile.TemporaryDirectory() as temporary:
     top = pathlib.Path(temporary)
-    if "built without S3" in run("s3://", "list", "").stderr:
-        skip_all("built without libcurl")
     settings()
     if find_rclone():
         fill()

@@ -6,6 +6,7 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <microhttpd.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,12 +15,9 @@
 #include <unistd.h>
 
 #include "host/loader.h"
-#include "kbroker.h"
 #include "kbroker-serve/base/confine.h"
+#include "kbroker.h"
 #include "probe_server.h"
-
-#if __has_include("microhttpd.h")
-#include <microhttpd.h>
 
 #define CONNECTIONS_MAX		128
 #define CONNECTION_BYTES	((size_t)16 * 1024)
@@ -304,15 +302,3 @@ void ks_probe_server_run(const struct ks_forwards *sockets, int launcher)
 		lib.MHD_run(daemon);
 	}
 }
-#else
-int ks_probe_server_load(void)
-{
-	return kb_fail(ENOSYS, "install libmicrohttpd-dev, and build it again",
-		       "--probe-port needs libmicrohttpd, but this program was built without it");
-}
-
-void ks_probe_server_run(const struct ks_forwards *sockets, int launcher)
-{
-	abort();
-}
-#endif

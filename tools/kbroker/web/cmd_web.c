@@ -9,9 +9,10 @@
 
 #include "cli/json.h"
 #include "common/hosts.h"
+#include "host/loader.h"
 #include "kbroker.h"
+#include "web/library.h"
 #include "web/web.h"
-#include "web_config.h"
 
 static const struct kb_opt web_opts[] = {
 	{ "listen", 'l', "ADDRESS[:PORT]", "where to listen (default: 127.0.0.1:9308, this machine only)" },
@@ -20,10 +21,6 @@ static const struct kb_opt web_opts[] = {
 	  "who may read /metrics without the token: programs on this machine (default), nobody, everybody" },
 	{ 0 }
 };
-
-#ifdef KB_HAVE_MICROHTTPD
-#include "host/loader.h"
-#include "web/library.h"
 
 #define HOST_MAX 256
 #define CALL(name) { #name, offsetof(struct kb_web_library, name) }
@@ -218,15 +215,6 @@ static int cmd_web(int argc, char **argv)
 	}
 	return kb_web_serve(fd, &access, &lib);
 }
-#else
-static int cmd_web(int argc, char **argv)
-{
-	(void)argc;
-	(void)argv;
-	return kb_fail(ENOSYS, NULL,
-		       "this kbroker was built without libmicrohttpd: install libmicrohttpd-dev and build it again");
-}
-#endif
 
 const struct kb_cmd kb_cmds_web[] = {
 	{ NULL, NULL, "serve the web UI and Prometheus metrics", web_opts, cmd_web },

@@ -5,8 +5,6 @@
  * at again when somebody asks and the last look is too old: a server that nobody uses does
  * nothing.
  */
-#include "web_config.h"
-#ifdef KB_HAVE_MICROHTTPD
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -557,4 +555,3 @@ int kb_web_serve(int fd, const struct kb_web_access *access, const struct kb_web
 	free(server);
 	return ret;
 }
-#endif

@@ -9,12 +9,6 @@
  * is never too slow. The deadline doubles until the request succeeds, or stall_seconds ends it.
  */
 #include <errno.h>
-
-#include "backup/store/store.h"
-#include "have_curl.h"
-#include "kbroker.h"
-
-#ifdef KB_HAVE_CURL
 #include <inttypes.h>
 #include <nettle/base64.h>
 #include <poll.h>
@@ -25,7 +19,9 @@
 #include "backup/store/s3_credentials.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/s3_text.h"
+#include "backup/store/store.h"
 #include "backup/store/waits.h"
+#include "kbroker.h"
 
 /* 1,000 objects with the longest keys, each byte of which is escaped */
 #define PAGE_BYTES_MAX		(8u << 20)
@@ -605,12 +601,3 @@ int kb_store_open_s3(const char *url, struct kb_store **store)
 		s3_close(&s3->store);
 	return ret;
 }
-#else
-int kb_store_open_s3(const char *url, struct kb_store **store)
-{
-	(void)url;
-	(void)store;
-	return kb_fail(ENOSYS, "install the headers of libcurl 7.88 or later, and build kbroker again",
-		       "this kbroker was built without S3");
-}
-#endif

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Requests to S3; see s3_http.h. Each handle of libcurl keeps its connection for the next request. */
-#include "have_curl.h"
-#ifdef KB_HAVE_CURL
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 #include <errno.h>
@@ -500,4 +498,3 @@ enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_r
 		snprintf(response->cause, sizeof(response->cause), "%s", curl.easy_strerror(code));
 	return outcome_of(code);
 }
-#endif

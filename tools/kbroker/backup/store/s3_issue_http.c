@@ -1,24 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* AssumeRoleWithWebIdentity, and the agent of a container; see s3_issue.h. */
-#include <errno.h>
-
-#include "backup/store/s3_issue.h"
-#include "backup/store/store.h"
-#include "have_curl.h"
-#include "kbroker.h"
-
-#ifdef KB_HAVE_CURL
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "backup/store/s3_http.h"
+#include "backup/store/s3_issue.h"
 #include "backup/store/s3_text.h"
+#include "backup/store/store.h"
 #include "cli/first_error.h"
 #include "common/file.h"
 #include "common/text.h"
 #include "host/loader.h"
+#include "kbroker.h"
 
 #define FORM			"Action=AssumeRoleWithWebIdentity&Version=2011-06-15" \
 				"&RoleArn=%s&RoleSessionName=%s&WebIdentityToken=%s"
@@ -233,16 +229,3 @@ int kb_s3_issue_by_container(struct kb_s3_issue *issue, struct kb_s3_key *key)
 	why = kb_s3_key_of_container(issue->output, issue->len, key);
 	return why ? kb_store_fail(-EPROTO, "the agent's answer cannot be used: %s", why) : 0;
 }
-#else
-int kb_s3_issue_by_sts(struct kb_s3_issue *issue, struct kb_s3_key *key)
-{
-	(void)issue;
-	(void)key;
-	return kb_store_fail(-ENOSYS, "this kbroker was built without libcurl");
-}
-
-int kb_s3_issue_by_container(struct kb_s3_issue *issue, struct kb_s3_key *key)
-{
-	return kb_s3_issue_by_sts(issue, key);
-}
-#endif
