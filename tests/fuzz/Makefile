@@ -47,7 +47,8 @@ MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbroker/, \
 	cli/error cli/json cli/output cli/properties kernel/device records/format \
-	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml \
+	records/json_record records/json_split host/loader \
+	$(addprefix backup/store/,s3_ini s3_documents xml) \
 	$(addprefix backup/format/,finished manifest manifest_read manifest_write pauses settings values) \
 	backup/store/s3_key \
 	backup/store/digest backup/ledger/text backup/ledger/extent transfer/catalog \
@@ -81,7 +82,8 @@ $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/tools/common/text.o $(BUILD)/kmod/base/
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
 $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
 # The files of their parsers also have requests to the kernel, which they never make.
-$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject $(BUILD)/s3key: \
+$(BUILD)/manifest $(BUILD)/ledger $(BUILD)/tier $(BUILD)/tierobject $(BUILD)/s3key \
+$(BUILD)/s3xml: \
 	FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
 $(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
 $(BUILD)/token: $(TOKEN_ALL)

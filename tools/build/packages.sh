@@ -14,7 +14,7 @@ packages_for()
 	build-*)    echo make gcc libc6-dev 'libelf1t64|libelf1' kmod pahole perl xz-utils ;;	# and headers
 	tools)      echo make gcc libc6-dev 'pkgconf|pkg-config' libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev zlib1g-dev
 		    # Any flavour has the headers, but the librdkafka-dev of Debian 13 insists on the first.
-		    echo 'libcurl4-openssl-dev|libcurl4-gnutls-dev' libjose-dev
+		    echo 'libcurl4-openssl-dev|libcurl4-gnutls-dev' libexpat1-dev libjose-dev
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
@@ -46,7 +46,7 @@ packages_for()
 	fuzz)       echo clang-22 libclang-rt-22-dev llvm-22 make libc6-dev 'pkgconf|pkg-config'
 		    echo libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
-		    echo libjose-dev ;;
+		    echo libexpat1-dev libjose-dev ;;
 	checks)     echo sparse perl shellcheck xz-utils patch ;;
 	selftests)  echo dmsetup jq libsodium23 logrotate procps util-linux strace
 		    echo xfsprogs btrfs-progs ;;

@@ -85,13 +85,15 @@ image_libraries() { libraries_of "${image_programs[@]}"; }
 # launcher_libraries: also those that it loads on demand, for --probe-port and for a role in S3
 launcher_libraries()
 {
-	local http curl
+	local http xml curl linked
 
 	http=$(find_library libmicrohttpd.so.12) || kb_die "the library libmicrohttpd is missing"
+	xml=$(find_library libexpat.so.1) || kb_die "the library libexpat is missing"
 	curl=$(find_library libcurl-gnutls.so.4 || find_library libcurl.so.4) ||
 		kb_die "the library libcurl is missing"
-	printf '%s\n' "$http" "$curl"
-	libraries_of "$launcher" "$http" "$curl" "${emulator[@]}"
+	linked=$(libraries_of "$launcher" "$http" "$xml" "$curl" "${emulator[@]}")
+	# The emulator may be linked with one of them.
+	printf '%s\n' "$http" "$xml" "$curl" "$linked" | awk -F / '!seen[$NF]++'
 }
 
 # plain_tar ARGUMENT...: tar without the builder's user, times and order

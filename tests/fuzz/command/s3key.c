@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "backup/store/s3_key.h"
+#include "backup/store/xml.h"
 #include "kbroker.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -25,6 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct kb_s3_key key = { 0 };
 	size_t len = 0;
 
+	FUZZ_HOLDS(kb_xml_load() == KB_OK);
 	check(kb_s3_key_of_process(text, size, &key), &key);
 	check(kb_s3_key_of_container(text, size, &key), &key);
 	check(kb_s3_key_of_sts(text, size, &key), &key);

@@ -17,7 +17,7 @@ import tempfile
 import time
 
 from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, is_signed, write_config
-from tap import equal, plan, say, skip_all
+from tap import equal, plan, say
 
 DRIVER = sys.argv[1]
 DATA = random.Random(1).randbytes(300000)
@@ -231,10 +231,17 @@ def faults(server):
         ("a wrong clock", error(403, "RequestTimeTooSkewed", Date=past), "clock of this machine is 2.* ahead of"),
         ("an old token", error(400, "ExpiredToken"), "session_token .* has expired"),
         ("a server that quotes the key", error(400, "Odd", f"{KEY_ID} {SECRET}"), r"\(HTTP 400 Odd\)"),
-        ("or writes to the terminal", error(400, "Odd", "\x1b[2J&#27;"), r"Odd: \?\[2J\?\)"),
+        ("or writes to the terminal", error(400, "Odd", "\x9b2J&#13;"), r"Odd: \?+2J\?\)"),
+        ("also with what XML forbids", error(400, "Odd", "\x1b[2J&#27;"), r"\(HTTP 400 Odd\)"),
     ):
         refused(name, through(after_contact(fault), "get", "data", len(DATA)), pattern)
     refused("a console in place of S3", through(lambda *_: (200, b"<html><p>Log in</p></html>", {}), "list", ""), "port of S3")
+
+    def ahead(text):
+        return lambda body: body.replace(b"<ListBucketResult", text + b"<ListBucketResult", 1)
+
+    def inside(text):
+        return lambda body: body.replace(b"<Contents>", text + b"<Contents>", 1)
 
     def halve(body):
         return body[:body.rindex(b"<Contents>")]
@@ -247,6 +254,10 @@ def faults(server):
         ("that does not say whether it is whole", lambda body: re.sub(b"<IsT.*</IsTruncated>", b"", body), "whether more pages"),
         ("with an object that has no size", lambda body: body.replace(b"<Size>0</Size>", b"", 1), "lacks its key, its size"),
         ("of another prefix", lambda body: body.replace(b"<Key>f/", b"<Key>g/"), "not under f/many/"),
+        ("with a document type", ahead(b'<!DOCTYPE a [<!ENTITY e "f">]>'), "has a DOCTYPE"),
+        ("with an entity", inside(b"&e;"), "not well-formed"),
+        ("with deep elements", inside(b"<a>" * 200 + b"</a>" * 200), "nested too deeply"),
+        ("with a long element", inside(b"<a>" + b"x" * 4096 + b"</a>"), "too long"),
         ("that is huge", lambda body: b" " * (9 << 20), "more than the"),
     ):
         refused(f"a listing {name} fails", through(after_contact(change), "list", "many/", max_attempts=1), "^EPROTO.*" + pattern)

@@ -13,6 +13,7 @@
 #include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/waits.h"
+#include "backup/store/xml.h"
 #include "host/loader.h"
 #include "kbroker.h"
 
@@ -104,17 +105,17 @@ struct attempt {
 	curl_off_t moved;
 };
 
-int kb_s3_curl_load(const struct kb_library_call *wanted, void *table)
+int kb_s3_libraries_load(const struct kb_library_call *wanted, void *table)
 {
 	struct kb_library library = libcurl;
 
 	library.calls = wanted;
-	return kb_library_load(&library, table);
+	return kb_library_load(&library, table) ?: kb_xml_load();
 }
 
 int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http)
 {
-	int ret = kb_library_load(&libcurl, &curl);
+	int ret = kb_s3_libraries_load(calls, &curl);
 	CURLcode code;
 
 	if (ret != KB_OK)

@@ -100,7 +100,7 @@ static int ask(struct kb_s3_issue *issue, const char *server, const char *form, 
 	int ret;
 
 	kb_errors_mute(true);
-	ret = kb_s3_curl_load(calls, &curl);
+	ret = kb_s3_libraries_load(calls, &curl);
 	kb_errors_mute(false);
 	if (ret != KB_OK)
 		return kb_store_fail(-ENOSYS, "%s", kb_first_error());

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Parsers for the S3 store: a server's XML, and settings files. Nothing here does I/O. */
+/* Reads a server's XML, after kb_xml_load(), and settings files. Nothing here does I/O. */
 #ifndef KBROKER_TOOL_BACKUP_STORE_S3_TEXT_H
 #define KBROKER_TOOL_BACKUP_STORE_S3_TEXT_H
 
