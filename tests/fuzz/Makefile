@@ -46,7 +46,7 @@ REPLACED := $(addprefix $(BUILD)/replaced/,auth/acl.h auth/audit.h auth/quota.h 
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbroker/, \
-	cli/error cli/json cli/output cli/properties kernel/device records/format \
+	cli/error cli/json cli/output cli/properties cli/utf16 kernel/device records/format \
 	records/json_record records/json_split host/loader \
 	$(addprefix backup/store/,s3_ini s3_documents xml) \
 	$(addprefix backup/format/,finished manifest manifest_read manifest_write pauses settings values) \

@@ -31,7 +31,8 @@ SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c $(TOP)/kmod/tests/lib/proto_responses.c \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
 	$(wildcard $(patsubst %,$(TOP)/tools/kbrokerd/%/*.c,state controller broker)) $(TOP)/tools/kbrokerd/raft/voters.c \
-	$(addprefix $(TOP)/tools/kbroker/cli/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
+	$(addprefix $(TOP)/tools/kbroker/cli/,properties.c when.c) $(TOP)/tools/tlsd/principal.c \
+	$(TOP)/tools/common/text.c
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)
 # These programs run elsewhere, but are built with the tests so that they keep compiling.

@@ -29,8 +29,7 @@ static const struct {
 	{ "continued lines, CRLF", TEXT("log.dirs=\\\r\n\t/srv/a\r\nnum.partitions=3\\\r\n\r\n") },
 	{ "blanks after the backslash", TEXT("log.dirs=/srv\\  \n/a\nnum.partitions=3\n") },
 	{ "escapes", TEXT("log\\.dirs=\\/srv/\\u0061\nnum.partitions=\\u0033\n") },
-	{ "UTF-16, little-endian", TEXT("\xff\xfel\0o\0g\0.\0d\0i\0r\0s\0=\0/\0s\0r\0v\0/\0a\0\r\0\n\0"
-					"n\0u\0m\0.\0p\0a\0r\0t\0i\0t\0i\0o\0n\0s\0=\0" "3\0") },
+	{ "joined files", TEXT("\xef\xbb\xbf#\nlog.dirs=/srv/a\n\xef\xbb\xbfnum.partitions=3\n") },
 };
 
 static const struct {
@@ -44,6 +43,7 @@ static const struct {
 	{ "a bad escape", TEXT("#\na=\\u12g4\n"), 2 },
 	{ "a short escape", TEXT("a=\\u12"), 1 },
 	{ "a zero byte", TEXT("a=1\nb=\0\n"), 2 },
+	{ "UTF-16", TEXT("\xff\xfe#\0\n\0a\0=\0b\0"), 1 },
 };
 
 static void test_same(void)

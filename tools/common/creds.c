@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "creds.h"
-#include "text.h"
 
 /* Size limit of a file, in bytes */
 #define FILE_MAX	(1 << 20)
@@ -52,7 +51,7 @@ static void forget(gnutls_datum_t *data)
 	data->data = NULL;
 }
 
-/* Read a whole file, decode it with kt_text_decode(), and add a NUL. A @secret file must not be world-readable. */
+/* Read a whole file, and add a NUL. A @secret file must not be world-readable. */
 static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *why)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -87,7 +86,8 @@ static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *
 		return -1;
 	}
 	close(fd);
-	data->size = (unsigned int)kt_text_decode((char *)data->data, size, FILE_MAX + 1);
+	data->data[size] = '\0';
+	data->size = (unsigned int)size;
 	return 0;
 }
 

@@ -2,8 +2,10 @@
 /* Reads whole files; see file.h. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "file.h"
+#include "text.h"
 
 char *kt_stream_read(FILE *file, size_t max, size_t *size)
 {
@@ -34,4 +36,24 @@ char *kt_file_read(const char *path, size_t max, size_t *size)
 	fclose(file);
 	errno = err;
 	return data;
+}
+
+char *kt_text_file_read(const char *path, size_t max, const char **why)
+{
+	size_t size;
+	char *text = kt_file_read(path, max, &size);
+
+	if (!text) {
+		*why = strerror(errno);
+		return NULL;
+	}
+	if (strlen(text) == size) {
+		kt_bom_remove(text, size);
+		return text;
+	}
+	explicit_bzero(text, size);
+	free(text);
+	*why = "it " KT_NOT_UTF8;
+	errno = EILSEQ;
+	return NULL;
 }

@@ -32,6 +32,7 @@ int kbd_secret_read(const char *path, unsigned char secret[KBD_SECRET_SIZE], cha
 	char text[8 * KBD_SECRET_SIZE];
 	FILE *file = fopen(path, "re");
 	struct stat st;
+	bool has_nul;
 	size_t len;
 	int err;
 
@@ -47,9 +48,12 @@ int kbd_secret_read(const char *path, unsigned char secret[KBD_SECRET_SIZE], cha
 	}
 	len = fread(text, 1, sizeof(text) - 2, file);
 	fclose(file);
-	err = parse(kt_text_trim(text, len, sizeof(text)), secret);
+	has_nul = memchr(text, 0, len);
+	err = parse(kt_text_trim(text, len), secret);
 	explicit_bzero(text, sizeof(text));
-	if (err)
+	if (err && has_nul)
+		snprintf(why, size, "%s " KT_NOT_UTF8, path);
+	else if (err)
 		snprintf(why, size, "%s must have %d hexadecimal digits", path, 2 * KBD_SECRET_SIZE);
 	return err;
 }

@@ -1,24 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Decodes certificates, keys, passwords and tokens that an editor or PowerShell saved with a byte order mark. */
+/* Removes what editors and URLs add to text. */
 #ifndef KBROKER_COMMON_TEXT_H
 #define KBROKER_COMMON_TEXT_H
 
 #include <stddef.h>
 
-/**
- * kt_text_decode() - remove a byte order mark, and turn UTF-16 that has one into UTF-8
- * @text: the contents of a file, which the result replaces; a NUL follows it
- * @len: their length, less than @size
- * @size: room in @text
- *
- * Anything else stays as it is, also UTF-16 that is malformed or does not fit. No copy is left in memory.
- *
- * Return: the new length.
- */
-size_t kt_text_decode(char *text, size_t len, size_t size);
+/* Editors on Windows put this byte order mark before UTF-8. */
+#define KT_BOM		"\xef\xbb\xbf"
+/* The end of a message about a file or a line that has a NUL */
+#define KT_NOT_UTF8	"has a zero byte, as text in UTF-16 does; save the file as UTF-8"
 
-/** kt_text_trim() - like kt_text_decode(), but return the text without surrounding white space */
-char *kt_text_trim(char *text, size_t len, size_t size);
+/** kt_bom_len() - the length of the KT_BOM that begins @text, or 0 */
+size_t kt_bom_len(const char *text, size_t len);
+/** kt_bom_remove() - remove it in place, and put a NUL behind the text; returns the new length */
+size_t kt_bom_remove(char *text, size_t len);
+/** kt_text_trim() - put a NUL behind @len bytes, and return them without mark and outer spaces */
+char *kt_text_trim(char *text, size_t len);
 
 /* These are the characters of isspace(). */
 #define KT_SPACES	" \t\n\v\f\r"

@@ -171,26 +171,22 @@ static int read_topics(void)
 
 static int read_script(void)
 {
-	const char *path = kb_opt_get("setup");
-	size_t size, kept = 0;
-	char *raw, *text;
+	const char *path = kb_opt_get("setup"), *why;
+	size_t kept = 0;
+	char *text;
 
 	if (!path)
 		return KB_OK;
-	raw = kt_file_read(path, SCRIPT_MAX, &size);
-	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	text = kt_text_file_read(path, SCRIPT_MAX, &why);
 	if (!text)
-		return kb_fail(errno, NULL, "--setup: cannot read %s: %s", path, strerror(errno));
-	if (memchr(text, '\0', size))
-		return kb_fail(EINVAL, NULL, "--setup: %s is not a text file", path);
-	for (size_t i = 0; i < size; i++)
+		return kb_fail(errno, NULL, "--setup: cannot read %s: %s", path, why);
+	for (size_t i = 0; text[i]; i++)
 		if (text[i] != '\r')
 			text[kept++] = text[i];
-		else if (i + 1 == size || text[i + 1] != '\n')
+		else if (text[i + 1] != '\n')
 			text[kept++] = '\n';
 	ks_control_set("setup", "%.*s", (int)kept, text);
 	free(text);
-	free(raw);
 	return KB_OK;
 }
 

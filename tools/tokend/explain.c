@@ -86,7 +86,9 @@ static int read_token(struct kt_message *message)
 
 	if (ferror(stdin))
 		return fail(1, "cannot read the token: %s", strerror(errno));
-	response = json_loadb(text, kt_text_decode(text, len, sizeof(text)), 0, NULL);
+	if (memchr(text, 0, len))
+		return fail(1, "the input " KT_NOT_UTF8);
+	response = json_loadb(text, kt_bom_remove(text, len), 0, NULL);
 	if (*kt_json_text(response, "error"))
 		return fail(1, "the provider has sent no token, but the error '%.200s'",
 			    *kt_json_text(response, "error_description") ?

@@ -148,13 +148,15 @@ static bool download(struct fetch *fetch, atomic_bool *cancelled)
 
 static json_t *parse(struct fetch *fetch)
 {
-	size_t len = kt_text_decode(fetch->text, fetch->len, KT_JWKS_MAX + 1);
+	size_t len = kt_bom_remove(fetch->text, fetch->len);
 	json_auto_t *set = json_loadb(fetch->text, len, JSON_DECODE_INT_AS_REAL, NULL);
 	json_t *keys = kt_jwks_keys(set);
 
 	if (!keys && *kt_json_text(set, "jwks_uri"))
 		fail(fetch, "this is the provider's discovery document; its keys are at %s",
 		     kt_json_text(set, "jwks_uri"));
+	else if (!keys && memchr(fetch->text, 0, len))
+		fail(fetch, "it " KT_NOT_UTF8);
 	else if (!keys)
 		fail(fetch, "this is not a key set, which is JSON with the array 'keys'");
 	return keys;

@@ -18,10 +18,10 @@ static void visit(void *arg, const struct kb_ini_line *line)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	unsigned int last = 0, bad_line = 0;
-	char *text = malloc(2 * size + 1);
+	char *text = malloc(size + 1);
 
 	memcpy(text, data, size);
-	size = kt_text_decode(text, size, 2 * size + 1);
+	size = kt_bom_remove(text, size);
 	text = realloc(text, size + 1);
 	if (kb_s3_ini_parse(text, size, visit, &last, &bad_line))
 		FUZZ_HOLDS(bad_line > last);

@@ -65,9 +65,9 @@ def orders():
     for order in ("ca middle leaf", "middle leaf", "leaf ca middle", "old leaf middle"):
         works(f"a chain in the order {order}", save("chain", content(*(f"{name}.pem" for name in order.split()))))
     works("the key between the certificates", save("all", content("middle.pem", "leaf.key", "leaf.pem")), "all")
-    works("files in UTF-16", save("wide.pem", from_powershell(content("leaf.pem", "middle.pem").decode())),
-          save("wide.key", from_powershell(content("leaf.key").decode(), "utf-16-be")),
-          save("wide.ca", from_powershell(content("ca.pem").decode())))
+    for name, file in ("chain", "server.pem"), ("key", "server.key"), ("authority", "ca.pem"):
+        refused(f"the {name} in UTF-16", ["wide", "as UTF-8"],
+                **{name: save("wide", from_powershell(content(file).decode()))})
     works("a file with a byte order mark and CRLF",
           save("marked", from_powershell(content("leaf.key", "leaf.pem", "middle.pem").decode(), "utf-8")), "marked")
     refused("the key as the certificate", ["no certificate in PEM form", "server.key"], "server.key", "server.pem")

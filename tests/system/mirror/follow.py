@@ -97,7 +97,7 @@ def settings():
              "does not use TLS_AES_256_GCM_SHA384 of ssl.cipher.suites\n"),
             ("ssl.truststore.location=/run/trust.p12", 1, "encrypted with RC2"),
             ("security.protocol=tls", 1, ':1: Invalid value "tls"')):
-        found = check(text.encode("utf-16"))
+        found = check(text.encode("utf-8-sig"))
         say(found[0] == status and words in found[1] and "sesame" not in found[1], f"client's settings: {words}", found[1])
     status, text = check(b'sasl.jaas.config=a.OAuthBearerLoginModule required extension_logicalCluster="lkc-1" other="sesame";')
     say("built without OIDC" in text if status else "does not use other of sasl.jaas.config\n" in text,

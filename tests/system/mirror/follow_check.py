@@ -118,7 +118,7 @@ def acls():
           "does not use its ACLs")
     for kind in "acl", "quota":
         equal(f"each {kind} is here", *(sorted(json.dumps(each | {"broker": ""}) for each in side.json(kind, "list")) for side in (here, there)))
-    with open(f"{WORK}/quotas", "w", encoding="utf-16", newline="\r\n") as file:
+    with open(f"{WORK}/quotas", "w", encoding="utf-8-sig", newline="\r\n") as file:
         file.write("Quota configs for user-principal 'CN=a, O=b', client-id 'c' are consumer_byte_rate=1.048576E7\n"
                    "Quota configs for ip '10.1.1.1' are connection_creation_rate=6.0\n"
                    "SCRAM credential configs for user-principal 'dave' are SCRAM-SHA-256=iterations=4096\n")

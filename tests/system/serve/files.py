@@ -27,6 +27,16 @@ def through_hostfs(broker, folder):
     return "contents" in output, left != {"file": "contents"}
 
 
+def reads_utf16(broker, topic, name):
+    """The guest's C library needs its own gconv module for this."""
+    wide = '{"payload": "gr\u00fcn \U0001f511"}\r\n'.encode("utf-16")
+    escaped = "".join(f"\\x{byte:02x}" for byte in wide)
+    equal(name, broker.sh(f"kbroker -q topic create {topic} && printf '{escaped}' | "
+                          f"kbroker -q produce {topic} --input json && "
+                          f"kbroker -q consume {topic} --from-beginning --exit"),
+          "gr\u00fcn \U0001f511\n")
+
+
 def without_options():
     # These processes would have capabilities if the launcher did not drop them.
     with Broker("--temporary", program=["kbroker-serve"]) as broker:
@@ -39,6 +49,7 @@ def without_options():
         equal("the host's files are not there", broker.exec("test", "-e", HOME)[0], 1)
         equal("nor are its programs", broker.exec("python3", "-V")[0], 127)
         equal("a mount of hostfs gives nothing", through_hostfs(broker, "private"), (False, False))
+        reads_utf16(broker, "own", "the command reads UTF-16 without them")
 
 
 def share():
@@ -64,6 +75,9 @@ def host_files():
         equal("a mount of hostfs can only read", through_hostfs(broker, "private"), (True, False))
         equal("the user's rights apply", broker.exec("cat", "unreadable")[:2], (1, ""))
         equal("HOME is the host's", broker.sh("echo $HOME"), f"{HOME}\n")
+        broker.sh("for d in /usr/lib*/gconv /usr/lib/*/gconv; do "
+                  "[ ! -d $d ] || mount -t tmpfs empty $d; done")
+        reads_utf16(broker, "host", "the command reads UTF-16 without the host's modules")
 
 
 def both():

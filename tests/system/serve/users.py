@@ -65,7 +65,7 @@ def pod():
 def refusals():
     secret = directory("flawed")
     for text, pattern in (("\n", "user a: its password is empty"), ("hunter2\nb", "several lines"),
-                          ("h\0u\0", "flawed/a has a NUL byte")):
+                          ("h\0u\0", "flawed/a: it has a zero byte")):
         project(secret, a=text)
         ends(f"the password {text!r} fails the start", call("--sasl", "--users", secret), 1,
              pattern)

@@ -267,9 +267,11 @@ def check_token_file():
     second.end()
     with open(path, "w", encoding="utf-16") as file:
         file.write(f"{first.token}\r\n")
-    wide = Web("--token-file", path)
-    equal("also in UTF-16", wide.status("/state", token=first.token), 200)
-    wide.end()
+    wide = subprocess.run(("kbroker", "web", "--token-file", path), capture_output=True, text=True,
+                          check=False, timeout=60)
+    say(wide.returncode == 1 and "as UTF-8" in wide.stderr, "UTF-16 is refused", wide.stderr)
+    with open(path, "w", encoding="ascii") as file:
+        file.write(first.token)
     say("every user of this machine can read the token" not in second.said(), "a private token file is nothing to warn of")
     os.chmod(path, 0o644)
     third = Web("--token-file", path)

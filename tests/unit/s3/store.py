@@ -62,7 +62,6 @@ def settings():
     for name, path in {
         "a plain file": file(plain),
         "CRLF and a byte order mark": file(plain.replace("\n", "\r\n"), "utf-8-sig"),
-        "UTF-16": file(plain.replace("\n", "\r\n"), "utf-16"),
         "CR alone, and no last line end": file(plain.replace("\n", "\r").strip()),
         "comments, blanks and case": file(f"# a\n\n; b\n  Endpoint-URL:\ts3.example:9000/  # c\n  REGION=r1\xa0\n{keys}"),
         "shell variables": file("export AWS_ENDPOINT_URL='https://s3.example:9000'\nAWS_DEFAULT_REGION=r1\n"
@@ -74,6 +73,7 @@ def settings():
                                                "  endpoint_url = s3.example:9000\nsqs =\n  endpoint_url = sqs.example\n"),
     }.items():
         equal(f"--s3-config: {name}", found("--s3-config", path), wanted)
+    refused("UTF-16", run("--s3-config", file(plain, "utf-16"), "s3://b", "config"), "as UTF-8")
     variables = {"AWS_ACCESS_KEY_ID": "e", "AWS_SECRET_ACCESS_KEY": "s\r", "AWS_SESSION_TOKEN": "t", "AWS_REGION": "r9"}
     equal("the environment, and Amazon's endpoint", found(**variables), "https://b.s3.r9.amazonaws.com /p/ r9 e s t")
     equal("a bucket with a dot is in the path", found(url="S3://a.b//x//y/", **variables),

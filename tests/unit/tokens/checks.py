@@ -152,7 +152,7 @@ def right_claims():
 def typed():
     for name, given in {
             "CRLF": f" {GOOD}\r\n", "a mark": GOOD.encode("utf-8-sig"), "quotes": f'"{GOOD}"\n',
-            "UTF-16": GOOD.encode("utf-16"), "a header": f"Authorization: Bearer {GOOD}",
+            "a header": f"Authorization: Bearer {GOOD}",
             "wrapped lines": textwrap.fill(GOOD),
             "a response": json.dumps({"token_type": "Bearer", "access_token": GOOD})}.items():
         accepted(f"input with {name}", given)
@@ -161,6 +161,7 @@ def typed():
             ("", ["token"], 0, ""), ("", ["missing"], 1, "cannot read missing"),
             ("", ["."], 1, "directory"), ("\n", [], 1, "no token"), ("", [GOOD], 2, "in a file"),
             ('{"error": "invalid_client"}', [], 1, "invalid_client"), ("{}", [], 1, "access_token"),
+            (GOOD.encode("utf-16"), [], 1, "as UTF-8"),
             (GOOD, ["--config=a=b"], 2, "not a config")):
         got, _, errors = command(given, *options(URL), *words)
         say(got == status and message in errors and GOOD not in errors,
@@ -176,7 +177,9 @@ def settings():
     undecided("a missing file", "No such file", url=URL + "x")
     undecided("an endless file", "larger than", url="file:/dev/zero")
     Path("wide 100%").write_text(key_set(EC), encoding="utf-16")
-    accepted("keys in UTF-16, at a URL with escapes", GOOD, url=f"file://{HERE}/wide%20100%25")
+    undecided("keys in UTF-16", "as UTF-8", url=f"file://{HERE}/wide%20100%25")
+    Path("marked 100%").write_text(key_set(EC), encoding="utf-8-sig")
+    accepted("keys with a mark, at a URL with escapes", GOOD, url=f"file://{HERE}/marked%20100%25")
 
 
 def serve_names(server):

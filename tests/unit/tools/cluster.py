@@ -373,10 +373,10 @@ def directory():
     expect("also with spaces and CRLF", run(*rekey, "--token", "-", input=f" {token} \r\n"), 1, "already has that token")
     with open(f"{where}/secret", encoding="ascii") as secret:
         digits = secret.read().strip()
-    for encoding in "utf-8-sig", "utf-16":
+    for encoding, *result in ("utf-8-sig", 0, token), ("utf-16", 1, "as UTF-8"):
         with open(f"{where}/secret", "w", encoding=encoding, newline="\r\n") as secret:
             secret.write(digits + "\n")
-        expect(f"a secret in {encoding} with CRLF", run("cluster", "token", *there), 0, token)
+        expect(f"a secret in {encoding} with CRLF", run("cluster", "token", *there), *result)
     with open(f"{where}/secret", "w", encoding="ascii") as secret:
         secret.write("no" * 32 + "\n")
     expect("a secret that is none", run("cluster", "token", *there), 1, "64 hexadecimal digits")

@@ -36,9 +36,10 @@ OBJECTS = [{"key": "é😀", "payload": 'a\0"}\\', "headers": ["h", "1", "h", No
            {"key": None, "payload_base64": "//4A"}, {"key_base64": "gA==", "payload": None}, {"key": "", "value": ""}]
 RECORDS = [("é😀".encode(), b'a\0"}\\', [b"h", b"1", b"h", None, b"", b"\xff"]), (None, b"\xff\xfe\0", []), (b"\x80", None, []), (b"", b"", [])]
 TEXT = "".join(json.dumps(o, ensure_ascii=False) + "\n" for o in OBJECTS)
-for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+for mark, encoding in (("", "utf-8"), *(("\ufeff", f"utf-{n}") for n in (8, "16-le", "16-be"))):
     for end in ("\n", "\r\n", "\r"):
-        gives(f"{encoding} with {end!r}", TEXT.replace("\n", end).encode(encoding), RECORDS, [1, 2, 3, 4])
+        gives(f"{encoding} with {mark + end!r}", (mark + TEXT.replace("\n", end)).encode(encoding),
+              RECORDS, [1, 2, 3, 4])
 gives("blank lines, no last line end", ("\n " + TEXT.replace("\n", "\t\n\n")).rstrip().encode(), RECORDS, [2, 4, 6, 8])
 gives("files that were joined", TEXT.encode("utf-8-sig") * 2, RECORDS * 2)
 gives("pretty objects", "\n".join(json.dumps(o, indent=2) for o in OBJECTS).encode(), RECORDS)
@@ -79,7 +80,9 @@ for line, pattern in (
 for data, pattern in ((b'[{"payload": ""},\n', "line 2: .*before its array"), (b'\n{"payload":\n', "line 2: .*within the object"),
                       (b'{\n"payload": "",\n"key" 1}', "line 3: .*not valid"), (b"\x1f\x8b\x08", "line 1: .*compressed"),
                       (TEXT.encode("utf-16")[:-1], "line 4: .*UTF-16"),
-                      ('{"payload": "\ud83da"}'.encode("utf-16", "surrogatepass"), "line 1: .*not UTF-8")):
+                      ('{"payload": "\ud83da"}'.encode("utf-16", "surrogatepass"), "line 1: .*UTF-16"),
+                      (TEXT.encode("utf-16-le"), "line 1: .*byte order mark"),
+                      (TEXT.encode("utf-16-be"), "line 1: .*byte order mark")):
     if not re.match(pattern, read(data, 2)[2]):
         wrong.append(f"{data[:60]}: {read(data, 2)[2]}")
 print("\n".join(wrong) or "good")

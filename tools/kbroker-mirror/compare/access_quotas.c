@@ -296,10 +296,11 @@ static int read_file(struct quotas *quotas, const char *path)
 
 	if (!text)
 		return KB_REFUSED;
-	/* UTF-8 takes at most half as many bytes more than UTF-16. */
-	text = kb_realloc(text, 2 * size + 1);
-	kt_text_decode(text, size, 2 * size + 1);
-	rest = text;
+	if (memchr(text, 0, size)) {
+		free(text);
+		return kb_fail(EILSEQ, NULL, "%s " KT_NOT_UTF8, path);
+	}
+	rest = text + kt_bom_len(text, size);
 	while ((line = strsep(&rest, "\n"))) {
 		number++;
 		line[strcspn(line, "\r")] = '\0';

@@ -66,7 +66,7 @@ static int stored_nodes(const char *dir)
 {
 	size_t size;
 	char *path = kb_asprintf("%s/nodes", dir), *text = kt_file_read(path, 64, &size);
-	int nodes = text ? atoi(kt_text_trim(text, size, 65)) : 0;
+	int nodes = text ? atoi(kt_text_trim(text, size)) : 0;
 
 	free(text);
 	free(path);

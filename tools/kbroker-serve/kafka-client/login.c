@@ -58,8 +58,7 @@ static bool next_is(const char **at, const char *wanted)
 /** kc_jaas_from_file() - the entry KafkaClient of the file that KAFKA_OPTS names, or NULL */
 char *kc_jaas_from_file(void)
 {
-	const char *path = strstr(getenv("KAFKA_OPTS") ?: "", FILE_OPTION), *at;
-	size_t size;
+	const char *path = strstr(getenv("KAFKA_OPTS") ?: "", FILE_OPTION), *at, *why;
 	char *text;
 
 	if (!path)
@@ -67,10 +66,9 @@ char *kc_jaas_from_file(void)
 	path += strlen(FILE_OPTION);
 	path += strspn(path, "=\"'");
 	path = kc_format("%.*s", (int)strcspn(path, KT_SPACES "\"'"), path);
-	text = kt_file_read(path, FILE_MAX, &size);
+	text = kt_text_file_read(path, FILE_MAX, &why);
 	if (!text)
-		kc_fail("cannot read %s, which KAFKA_OPTS names: %m", path);
-	kt_text_decode(text, size, FILE_MAX + 1);
+		kc_fail("cannot read %s, which KAFKA_OPTS names: %s", path, why);
 	for (at = text; *at; )
 		if (next_is(&at, "KafkaClient") && next_is(&at, "{"))
 			return kc_format("%s", at);

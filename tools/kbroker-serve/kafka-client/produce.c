@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/utf16.h"
 #include "client.h"
-
-#define BOM	"\xef\xbb\xbf"
+#include "common/text.h"
 
 static volatile sig_atomic_t stop_signal;
 
@@ -109,7 +109,7 @@ int kc_produce(void)
 	kc_await_topic(client, topic);
 	input = open_input(client);
 	for (; (length = getline(&line, &room, input)) > 0; is_first = false) {
-		int skipped = separator && !strncmp(line, BOM, 3) ? 3 : 0;
+		int skipped = separator ? kt_bom_len(line, length) : 0;
 		bool ends_with_cr;
 
 		if (stop_signal && line[length - 1] != '\n') {
@@ -119,7 +119,7 @@ int kc_produce(void)
 		length -= line[length - 1] == '\n';
 		ends_with_cr = length && line[length - 1] == '\r';
 		if (is_first && separator) {
-			if (!strncmp(line, "\xff\xfe", 2) || !strncmp(line, "\xfe\xff", 2))
+			if (kb_utf16_is_marked(line, length))
 				kc_fail("the input is in UTF-16; convert it to UTF-8");
 			has_crlf = ends_with_cr;
 		}

@@ -74,11 +74,11 @@ static char *read_store(const char *path, bool is_truststore)
 
 	if (!data)
 		kc_fail("cannot read %s: %m", path);
-	store.size = kt_text_decode(data, store.size, STORE_MAX + 1);
+	store.size = kt_bom_remove(data, store.size);
 	store.data = data;
 	if (ks_keystore_format(data, store.size) == KS_KEYSTORE_OTHER) {
 		if (!strstr(data, "-----BEGIN "))
-			kc_fail("%s is neither PEM, PKCS#12 nor JKS", path);
+			kc_fail("%s is neither PEM in UTF-8, PKCS#12 nor JKS", path);
 		return data;
 	}
 	if (ks_keystore_to_pem(&store, &pem))

@@ -83,7 +83,7 @@ static int read_tls(struct ks_cluster *cluster)
 {
 	static const char *const words[] = { "0", "1", "false", "true", "no", "yes", "off", "on" };
 	char *text = kb_strdup(getenv("KBROKER_SERVE_CLUSTER_TLS") ?: "");
-	const char *word = kt_text_trim(text, strlen(text), strlen(text) + 1);
+	const char *word = kt_text_trim(text, strlen(text));
 
 	cluster->tls = kb_opt_has("cluster-tls");
 	if (cluster->tls || !*word)
@@ -252,7 +252,9 @@ int ks_cluster_read_token(struct kb_setup *setup)
 	if (variable)
 		explicit_bzero(variable, strlen(variable));
 	unsetenv(TOKEN);
-	text = kt_text_trim(raw, size, size + 1);
+	if (memchr(raw, 0, size))
+		return kb_fail(EILSEQ, NULL, "%s " KT_NOT_UTF8, path);
+	text = kt_text_trim(raw, size);
 	len = strlen(text);
 	if (len > 1 && strchr("\"'", *text) && text[len - 1] == *text) {
 		text[len - 1] = '\0';

@@ -56,12 +56,14 @@ static int read_metrics(void)
 /* @raw has @size bytes and a NUL. No message shows any of them. */
 static int queue_token(char *raw, size_t size, const char *source)
 {
-	size_t len = kt_text_decode(raw, size, size + 1);
+	size_t len = kt_bom_remove(raw, size);
 	bool has_nul = memchr(raw, '\0', len);
 	const char *token = clean(raw);
 
 	len = strlen(token);
-	if (has_nul || token[strspn(token, KB_WEB_TOKEN_CHARACTERS)])
+	if (has_nul)
+		return kb_fail(EILSEQ, NULL, "%s " KT_NOT_UTF8, source);
+	if (token[strspn(token, KB_WEB_TOKEN_CHARACTERS)])
 		return kb_fail(EINVAL, NEW_TOKEN, "the web page's token in %s must be %s", source,
 			       "one line of letters, digits and '-._~+/='");
 	if (!len)

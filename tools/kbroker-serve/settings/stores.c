@@ -102,23 +102,19 @@ static const char *label_of(const struct password *password)
 /* Returns why the password cannot be had, or NULL. Without a setting, *@value gets NULL. */
 static const char *read_password(const struct password *password, const char **value)
 {
-	const char *path;
-	char *raw, *text;
-	size_t size;
+	const char *path, *why;
+	char *text;
 
 	/* A renewal needs the password after the settings are freed. */
 	*value = password ? kb_strdup(password->prop.value) : NULL;
 	if (!password || !ks_matches_any("*.credentials *.file", password->prop.name))
 		return NULL;
 	path = **value == '/' ? *value : kb_asprintf(KS_SECRETS "%s", *value);
-	raw = kt_file_read(path, STORE_MAX, &size);
-	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	text = kt_text_file_read(path, STORE_MAX, &why);
 	/* Some files have the password itself in this variable, so the message lacks its value. */
 	if (!text)
 		return kb_asprintf("%s must name a file in " KS_SECRETS ", but: %s",
-				   label_of(password), strerror(errno));
-	free(raw);
-	text[size] = '\0';
+				   label_of(password), why);
 	*value = *kt_trim_end(text, "\r\n") ? text : NULL;
 	return NULL;
 }

@@ -56,43 +56,22 @@ static int add_user(const char *name, const char *password)
 	return KB_OK;
 }
 
-/* Returns NULL with errno if the file cannot be read. */
-static char *read_text(const char *path)
-{
-	size_t size;
-	char *raw = kt_file_read(path, FILE_MAX, &size);
-	char *text = raw ? kb_to_utf8(raw, &size) : NULL;
-
-	if (!text)
-		return NULL;
-	free(raw);
-	text[size] = '\0';
-	return text;
-}
-
 /* ---- --users ---- */
 
 /* In a Secret of Kubernetes, each file is a link into the directory "..data". */
 static int read_user_file(const char *dir, const char *name)
 {
-	const char *path = kb_asprintf("%s/%s", dir, name);
-	char *raw, *text;
+	const char *path = kb_asprintf("%s/%s", dir, name), *why;
 	struct stat st;
-	size_t size;
+	char *text;
 
 	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
 		kb_remark("--users: %s is skipped, because it is not a file", path);
 		return KB_OK;
 	}
-	raw = kt_file_read(path, FILE_MAX, &size);
-	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	text = kt_text_file_read(path, FILE_MAX, &why);
 	if (!text)
-		return kb_fail(errno, NULL, "--users: cannot read %s: %s", path, strerror(errno));
-	explicit_bzero(raw, strlen(raw));
-	free(raw);
-	if (memchr(text, '\0', size))
-		return kb_fail(EINVAL, "save it as UTF-8", "--users: %s has a NUL byte", path);
-	text[size] = '\0';
+		return kb_fail(errno, NULL, "--users: cannot read %s: %s", path, why);
 	ks_control_set("user-with-file", "%s", name);
 	return add_user(name, kt_trim_end(text, "\r\n"));
 }
@@ -205,15 +184,16 @@ static int read_jaas(const struct kb_server_file *file, const char *text, bool c
 static int read_jaas_file(const struct kb_server_file *file, const char *options)
 {
 	const char *path = strstr(options, JAAS_OPTION) + strlen(JAAS_OPTION), *text;
+	const char *why;
 
 	path += strspn(path, "=\"'");
 	path = kb_asprintf("%.*s", (int)strcspn(path, " \t\"'"), path);
-	text = read_text(path);
+	text = kt_text_file_read(path, FILE_MAX, &why);
 	if (text)
 		return read_jaas(file, text, false, true);
 	/* The variable may be a client's, and without users nobody gets in. */
 	kb_warn_hint("make the file readable if it is meant for the broker",
-		     "cannot read the users in %s: %s", path, strerror(errno));
+		     "cannot read the users in %s: %s", path, why);
 	return KB_OK;
 }
 
@@ -223,12 +203,14 @@ static int read_jaas_file(const struct kb_server_file *file, const char *options
 static char *list_of(const struct kb_server_file *file, const char *name)
 {
 	const struct kb_property *prop = kb_properties_find(&file->props, name), *path;
+	const char *why;
 	char *text;
 
 	path = kb_properties_find(&file->props, kb_asprintf("%s.file", name));
-	text = path ? read_text(path->value) : kb_strdup(prop ? prop->value : "");
+	text = path ? kt_text_file_read(path->value, FILE_MAX, &why) :
+		      kb_strdup(prop ? prop->value : "");
 	if (!text)
-		kb_fail(errno, NULL, "cannot read %s: %s", path->value, strerror(errno));
+		kb_fail(errno, NULL, "cannot read %s: %s", path->value, why);
 	return text;
 }
 

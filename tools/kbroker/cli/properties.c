@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reads files in the format of Java's properties as people save them: with any line ends,
- * with a byte order mark, in UTF-8 or UTF-16.
+ * and with a byte order mark, which joined files can have before any line.
  *
  * It differs from Java's own reader where that would surprise: blanks after a value do not
  * count, nor do quotes around it, nor blanks after the backslash that continues a line.
@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "cli/properties.h"
+#include "common/text.h"
 
 static const char no_memory[] = "there is not enough memory";
 
@@ -38,6 +39,7 @@ static bool is_end_of_line(char c)
 	return c == '\n' || c == '\r';
 }
 
+/* Write the character of a \u escape. */
 static char *put_utf8(char *to, uint32_t c)
 {
 	if (c < 0x80) {
@@ -45,49 +47,12 @@ static char *put_utf8(char *to, uint32_t c)
 	} else if (c < 0x800) {
 		*to++ = (char)(0xc0 | c >> 6);
 		*to++ = (char)(0x80 | (c & 0x3f));
-	} else if (c < 0x10000) {
-		*to++ = (char)(0xe0 | c >> 12);
-		*to++ = (char)(0x80 | (c >> 6 & 0x3f));
-		*to++ = (char)(0x80 | (c & 0x3f));
 	} else {
-		*to++ = (char)(0xf0 | c >> 18);
-		*to++ = (char)(0x80 | (c >> 12 & 0x3f));
+		*to++ = (char)(0xe0 | c >> 12);
 		*to++ = (char)(0x80 | (c >> 6 & 0x3f));
 		*to++ = (char)(0x80 | (c & 0x3f));
 	}
 	return to;
-}
-
-/** kb_to_utf8() - a copy of a text in UTF-8, without its byte order mark; NULL without memory */
-char *kb_to_utf8(const char *text, size_t *size)
-{
-	const unsigned char *from = (const unsigned char *)text;
-	bool little = *size >= 2 && from[0] == 0xff && from[1] == 0xfe;
-	bool big = *size >= 2 && from[0] == 0xfe && from[1] == 0xff;
-	/* two bytes of UTF-16 become three at most */
-	char *copy = malloc(*size + *size / 2 + 1), *to = copy;
-	size_t i;
-
-	if (!copy)
-		return NULL;
-	if (!little && !big) {
-		i = *size >= 3 && !memcmp(text, "\xef\xbb\xbf", 3) ? 3 : 0;
-		memcpy(copy, text + i, *size - i);
-		*size -= i;
-		return copy;
-	}
-	for (i = 2; i + 1 < *size; i += 2) {
-		uint32_t c = from[i + big] | (uint32_t)from[i + little] << 8;
-
-		if (c >= 0xd800 && c < 0xdc00 && i + 3 < *size && (from[i + 2 + little] & 0xfc) == 0xdc) {
-			i += 2;
-			c = 0x10000 + ((c & 0x3ff) << 10) +
-			    ((from[i + big] | (uint32_t)from[i + little] << 8) & 0x3ff);
-		}
-		to = put_utf8(to, c);
-	}
-	*size = (size_t)(to - copy);
-	return copy;
 }
 
 static void skip_blanks(struct reader *in)
@@ -237,22 +202,20 @@ static const char *add_line(struct kb_properties *props, char *text, unsigned in
  */
 const char *kb_properties_parse(struct kb_properties *props, const char *text, size_t size)
 {
-	struct reader in = { .line = 1 };
+	struct reader in = { .at = text, .end = text + size, .line = 1 };
 	const char *why = NULL;
-	char *to, *line;
+	char *to;
 
 	memset(props, 0, sizeof(*props));
 	/* each line gets an end, and the last one may have none yet */
-	props->text = malloc(size + size / 2 + 2);
-	line = kb_to_utf8(text, &size);
-	in.at = line;
-	in.end = line + size;
+	props->text = malloc(size + 1);
 	to = props->text;
-	if (!line || !to)
+	if (!to)
 		why = no_memory;
 	while (!why && in.at < in.end) {
 		char *begin = to;
 
+		in.at += kt_bom_len(in.at, (size_t)(in.end - in.at));
 		skip_blanks(&in);
 		props->bad_line = in.line;
 		if (in.at < in.end && (*in.at == '#' || *in.at == '!')) {
@@ -263,11 +226,10 @@ const char *kb_properties_parse(struct kb_properties *props, const char *text, s
 		}
 		to = take_line(&in, to);
 		if (strlen(begin) + 1 != (size_t)(to - begin))
-			why = "this is not text: it contains a zero byte";
+			why = "the line " KT_NOT_UTF8;
 		else if (*begin)
 			why = add_line(props, begin, props->bad_line);
 	}
-	free(line);
 	return why;
 }
 

@@ -33,7 +33,6 @@ struct kb_properties {
 	unsigned int bad_line;
 };
 
-char *kb_to_utf8(const char *text, size_t *size);
 const char *kb_properties_parse(struct kb_properties *props, const char *text, size_t size);
 const struct kb_property *kb_properties_find(const struct kb_properties *props, const char *name);
 void kb_properties_remove(struct kb_properties *props, const struct kb_property *prop);

@@ -2,6 +2,7 @@
 /* Passwords of users; see password.h. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <termios.h>
@@ -13,8 +14,8 @@
 #include <nettle/sha2.h>
 
 #include "cli/json.h"
+#include "cli/utf16.h"
 #include "clients/password.h"
-#include "common/text.h"
 #include "kbroker.h"
 
 /* Room for more than the longest password, also in UTF-16 */
@@ -41,10 +42,9 @@ static ssize_t read_all(int fd, char *text, size_t size, bool line)
 	return (ssize_t)len;
 }
 
-/* in UTF-8, and without the end of its line, which editors add */
-static int take_password(char text[TEXT_SIZE + 1], size_t len, char password[KB_PASSWORD_MAX + 1])
+/* without the end of its line, which editors add */
+static int take_line(const char *text, size_t len, char password[KB_PASSWORD_MAX + 1])
 {
-	len = kt_text_decode(text, len, TEXT_SIZE + 1);
 	while (len && (text[len - 1] == '\n' || text[len - 1] == '\r'))
 		len--;
 	if (!len)
@@ -59,6 +59,20 @@ static int take_password(char text[TEXT_SIZE + 1], size_t len, char password[KB_
 	memcpy(password, text, len);
 	password[len] = '\0';
 	return KB_OK;
+}
+
+static int take_password(const char *raw, size_t len, char password[KB_PASSWORD_MAX + 1])
+{
+	const char *why;
+	char *text = kb_to_utf8(raw, &len, &why);
+	/* A text that is too long may have been cut within a character. */
+	int ret = why && len <= KB_PASSWORD_MAX ?
+		  kb_fail(EILSEQ, NULL, "cannot read the password: %s", why) :
+		  take_line(text, len, password);
+
+	explicit_bzero(text, len);
+	free(text);
+	return ret;
 }
 
 static int read_file(const char *path, char password[KB_PASSWORD_MAX + 1])

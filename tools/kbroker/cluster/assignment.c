@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/properties.h"
+#include "cli/utf16.h"
 #include "cluster/assignment.h"
 #include "common/file.h"
 #include "kbroker.h"
@@ -23,15 +23,20 @@ static char *read_text(const char *path, const char *name, size_t *size)
 	const size_t max = (FILE_MIB_MAX << 20) - 1;
 	char *raw = strcmp(path, "-") ? kt_file_read(path, max, size) :
 					kt_stream_read(stdin, max, size);
-	char *text = raw ? kb_to_utf8(raw, size) : NULL;
+	const char *why = raw ? NULL : strerror(errno);
+	int err = raw ? EILSEQ : errno;
+	char *text = raw ? kb_to_utf8(raw, size, &why) : NULL;
 
-	if (!raw && errno == EFBIG)
+	free(raw);
+	if (!why)
+		return text;
+	free(text);
+	if (err == EFBIG)
 		kb_fail(EFBIG, "split it", "%s is too large: the limit is %d MiB", name,
 			FILE_MIB_MAX);
-	else if (!text)
-		kb_fail(errno, NULL, "cannot read %s: %s", name, strerror(errno));
-	free(raw);
-	return text;
+	else
+		kb_fail(err, NULL, "cannot read %s: %s", name, why);
+	return NULL;
 }
 
 static const char *syntax_hint(const char *text, size_t size, const json_error_t *error)

@@ -48,11 +48,12 @@ int kb_setup_find_token(struct kb_setup *setup)
 	} else {
 		snprintf(line, sizeof(line), "%s", text);
 	}
-	text = kt_text_trim(line, strlen(line), sizeof(line));
+	text = kt_text_trim(line, strlen(line));
 	if (kbr_base64_parse(text, &setup->token, sizeof(setup->token)))
 		return KB_OK;
 	return kb_fail(EINVAL, "'kbroker cluster token' on a node of the cluster prints it",
-		       "--token: this is not a cluster's token, which has %zu characters", TOKEN_LEN);
+		       "--token: this is not a cluster's token, which has %zu characters of ASCII",
+		       TOKEN_LEN);
 }
 
 /* Other nodes usually have their files in the same places. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/utf16.h"
 #include "common/text.h"
 #include "log/dir.h"
 #include "log/meta.h"
@@ -66,12 +67,17 @@ static bool take_line(struct kb_meta *meta, char *line)
 void kb_meta_read(const char *dir, struct kb_meta *meta)
 {
 	size_t len;
-	char *text = kb_file_read_in(dir, KB_META_FILE, &len), *rest = text, *line;
+	char *raw = kb_file_read_in(dir, KB_META_FILE, &len), *text = NULL, *rest, *line;
+	const char *why;
 
-	*meta = (struct kb_meta){ .error = text ? 0 : errno, .version = -1, .node = -1 };
+	*meta = (struct kb_meta){ .error = raw ? 0 : errno, .version = -1, .node = -1 };
 	/* The module does not decode what an editor has saved, but the ids in it are good. */
-	if (text && kt_text_decode(text, len, len + 1) != len)
+	if (raw && (kb_utf16_is_marked(raw, len) || memmem(raw, len, KT_BOM, strlen(KT_BOM))))
 		meta->error = EBADMSG;
+	if (raw)
+		text = kb_to_utf8(raw, &len, &why);
+	free(raw);
+	rest = text;
 	for (line = text; line && (line = strchr(line, '\r')); *line = '\n')
 		if (line[1] && !isspace((unsigned char)line[1]))
 			meta->error = EBADMSG;

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/properties.h"
+#include "common/text.h"
 #include "kbroker.h"
 #include "records/json_record.h"
 
@@ -328,12 +328,11 @@ void kb_json_reader_init(struct kb_json_reader *r, size_t max,
 bool kb_looks_like_dump(const char *text, size_t len)
 {
 	static const char *const parts[] = { "{\"topic\":\"", "\",\"partition\":", ",\"offset\":", ",\"tstype\":\"" };
-	size_t i, size = len < 1024 ? len : 1024;
-	char *start = kb_to_utf8(text, &size);
-	bool alike = start && size > strlen(parts[0]) && !memcmp(start, parts[0], strlen(parts[0]));
+	size_t i, mark = kt_bom_len(text, len), size = (len < 1024 ? len : 1024) - mark;
+	const char *start = text + mark;
+	bool alike = size > strlen(parts[0]) && !memcmp(start, parts[0], strlen(parts[0]));
 
 	for (i = 1; i < ARRAY_SIZE(parts) && alike; i++)
 		alike = memmem(start, size, parts[i], strlen(parts[i]));
-	free(start);
 	return alike;
 }

@@ -3,9 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/properties.h"
+#include "cli/utf16.h"
+#include "common/text.h"
 #include "kbroker.h"
 #include "records/json_split.h"
+
+static const char zero_byte[] =
+	"the input has a zero byte; save it as UTF-8, or as UTF-16 with a byte order mark";
 
 static void wrong(struct kb_split *s, const char *why)
 {
@@ -73,7 +77,7 @@ static void close_array(struct kb_split *s)
 static void between_objects(struct kb_split *s, char c)
 {
 	/* Also the separator of RFC 7464, DOS's end of a file, and the marks of files that were joined */
-	if (c && strchr(" \t\r\n,\x1e\x1a\xef\xbb\xbf", c))
+	if (c && strchr(" \t\r\n,\x1e\x1a" KT_BOM, c))
 		return;
 	s->line = s->lines + 1;
 	if (c == '{')
@@ -85,7 +89,7 @@ static void between_objects(struct kb_split *s, char c)
 	else if (!s->lines && (c == 0x1f || c == 0x28))
 		wrong(s, "the input is not JSON; if it is compressed, pipe it through zcat or zstdcat");
 	else if (!c)
-		wrong(s, "the input has a zero byte; save it as UTF-8");
+		wrong(s, zero_byte);
 	else
 		wrong(s,
 		      "a record is a JSON object like {\"key\": \"a\", \"payload\": \"b\"}, but this is not an object");
@@ -105,6 +109,10 @@ static bool names_container(const struct kb_split *s)
 
 static void in_object(struct kb_split *s, char c)
 {
+	if (!c) {
+		wrong(s, zero_byte);
+		return;
+	}
 	if (c == '{' && s->depth == 1 && s->token != ':') {
 		wrong(s, "the object that begins here is not closed before the next one");
 		return;
@@ -168,77 +176,62 @@ static void feed_utf8(struct kb_split *s, const char *data, size_t len)
 	}
 }
 
-/* The first character of JSON is ASCII, which shows UTF-16 also without a mark. */
-static void detect(struct kb_split *s, const char first[2])
+static void wrong_here(struct kb_split *s, const char *why)
 {
-	s->detected = true;
-	if (!memcmp(first, "\xff\xfe", 2) || (first[0] && !first[1]))
-		memcpy(s->mark, "\xff\xfe", 2);
-	else if (!memcmp(first, "\xfe\xff", 2) || (!first[0] && first[1]))
-		memcpy(s->mark, "\xfe\xff", 2);
+	if (!why || s->stopped)
+		return;
+	s->line = s->lines + 1;
+	wrong(s, why);
 }
 
-/* @units: two bytes of room, then @len bytes of UTF-16. Return: how many were taken */
-static size_t feed_utf16(struct kb_split *s, char *units, size_t len)
+/* Return: the bytes at the end that wait for the rest of their character */
+static size_t feed_utf16(struct kb_split *s, const char *data, size_t len)
 {
 	size_t size;
 	char *text;
+	const char *why = kb_utf16_convert(s->utf16, data, &len, &text, &size);
 
-	len &= ~(size_t)1;
-	/* the first half of a surrogate pair */
-	if (len && (units[len + (s->mark[0] == '\xff')] & 0xfc) == 0xd8)
-		len -= 2;
-	memcpy(units, s->mark, 2);
-	size = len + 2;
-	text = kb_to_utf8(units, &size);
-	if (text)
-		feed_utf8(s, text, size);
-	else
-		wrong(s, "there is not enough memory");
+	feed_utf8(s, text, size);
 	free(text);
-	return len;
+	wrong_here(s, why);
+	return why ? 0 : len;
 }
 
 bool kb_split_feed(struct kb_split *s, const char *data, size_t len)
 {
-	size_t taken = 0;
 	char *all;
 
-	if (s->detected && !s->mark[0]) {
+	if (s->begun && !s->utf16) {
 		feed_utf8(s, data, len);
 		return !s->stopped;
 	}
-	all = kb_alloc(2 + s->held_len + len);
-	memcpy(all + 2, s->held, s->held_len);
-	memcpy(all + 2 + s->held_len, data, len);
+	all = kb_alloc(s->held_len + len + 1);
+	memcpy(all, s->held, s->held_len);
+	memcpy(all + s->held_len, data, len);
 	len += s->held_len;
-	if (!s->detected && len >= 2)
-		detect(s, all + 2);
-	if (s->mark[0]) {
-		taken = feed_utf16(s, all, len);
-	} else if (s->detected) {
-		feed_utf8(s, all + 2, len);
-		taken = len;
-	}
-	s->held_len = len - taken;
-	memcpy(s->held, all + 2 + taken, s->held_len);
+	if (!s->begun && kb_utf16_is_marked(all, len))
+		wrong_here(s, kb_utf16_open(&s->utf16));
+	s->begun |= len >= 2;
+	s->held_len = s->utf16 ? feed_utf16(s, all, len) : s->begun ? 0 : len;
+	if (s->begun && !s->utf16)
+		feed_utf8(s, all, len);
+	memcpy(s->held, all + len - s->held_len, s->held_len);
 	free(all);
 	return !s->stopped;
 }
 
 bool kb_split_end(struct kb_split *s)
 {
-	if (!s->detected)
+	if (!s->begun)
 		feed_utf8(s, s->held, s->held_len);
 	if (s->stopped)
 		return false;
-	if (s->depth) {
+	if (s->depth)
 		wrong(s, "the input ends within the object that begins here");
-	} else if (s->nesting || (s->detected && s->held_len)) {
-		s->line = s->lines + 1;
-		wrong(s, s->nesting ? "the input ends before its array is closed" :
-		      "the UTF-16 input is truncated");
-	}
+	else if (s->nesting)
+		wrong_here(s, "the input ends before its array is closed");
+	else if (s->utf16 && s->held_len)
+		wrong_here(s, KB_UTF16_TRUNCATED);
 	return !s->stopped;
 }
 
@@ -246,4 +239,7 @@ void kb_split_release(struct kb_split *s)
 {
 	free(s->text);
 	s->text = NULL;
+	if (s->utf16)
+		iconv_close(s->utf16);
+	s->utf16 = NULL;
 }

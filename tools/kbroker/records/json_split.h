@@ -9,6 +9,7 @@
 #ifndef KBROKER_TOOL_JSON_SPLIT_H
 #define KBROKER_TOOL_JSON_SPLIT_H
 
+#include <iconv.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -32,8 +33,8 @@ enum kb_split_kind {
  * @stopped: nothing more is read
  * @lines: line ends so far
  * @previous: the last byte
- * @mark: the byte order mark of UTF-16, or zeros for UTF-8
- * @detected: @mark is known
+ * @utf16: the converter if the stream begins with the byte order mark of UTF-16; else NULL
+ * @begun: enough bytes have come for such a mark
  * @held: bytes that wait for the rest of their character
  * @held_len: bytes in @held
  * @text: the current object so far
@@ -60,8 +61,8 @@ struct kb_split {
 
 	uint64_t lines;
 	char previous;
-	char mark[2];
-	bool detected;
+	iconv_t utf16;
+	bool begun;
 	char held[4];
 	size_t held_len;
 	char *text;
@@ -77,7 +78,7 @@ struct kb_split {
 	uint32_t contained;
 };
 
-/** kb_split_feed() - read the next bytes, in UTF-8 or UTF-16; false once the stream has stopped */
+/** kb_split_feed() - read the next bytes, in UTF-8 or marked UTF-16; false once it has stopped */
 bool kb_split_feed(struct kb_split *s, const char *data, size_t len);
 /** kb_split_end() - finish the stream; false if it is truncated */
 bool kb_split_end(struct kb_split *s);

@@ -8,10 +8,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cli/utf16.h"
+#include "common/text.h"
 #include "records/json_record.h"
 #include "records/produce.h"
-
-#define UTF8_MARK	"\xef\xbb\xbf"
 
 enum { TOLD_DROPPED = 1, TOLD_MARK = 2, TOLD_RETURN = 4 };
 
@@ -23,24 +23,17 @@ static bool is_news(struct produce *p, unsigned int what)
 	return news;
 }
 
-static bool begins(const char *text, size_t len, const char *mark)
-{
-	return len >= strlen(mark) && !memcmp(text, mark, strlen(mark));
-}
-
 /* Any line can have a byte order mark, because files are concatenated. */
 static int drop_marks(struct produce *p, struct kbroker_message *m)
 {
 	const char *line = m->value;
-	size_t len = m->value_len;
+	size_t len = m->value_len, mark = kt_bom_len(line, len);
 
-	if (p->in.count == 1 && (begins(line, len, "\xff\xfe") || begins(line, len, "\xfe\xff")))
+	if (p->in.count == 1 && kb_utf16_is_marked(line, len))
 		return kb_fail(EILSEQ, "save it as UTF-8, or add --keep-bytes for binary keys",
 			       "cannot split keys from input in UTF-16");
-	if (begins(line, len, UTF8_MARK)) {
-		line += strlen(UTF8_MARK);
-		len -= strlen(UTF8_MARK);
-	}
+	line += mark;
+	len -= mark;
 	if (len && line[len - 1] == '\r') {
 		p->crlf |= p->in.count == 1;
 		len -= p->crlf;
@@ -64,7 +57,7 @@ static void split_key(struct produce *p, struct kbroker_message *m)
 	m->key = m->key_len || !p->null ? text : NULL;
 	m->value = sep + p->key_sep_len;
 	m->value_len -= m->key_len + p->key_sep_len;
-	if (begins(text, m->key_len, UTF8_MARK) && is_news(p, TOLD_MARK))
+	if (kt_bom_len(text, m->key_len) && is_news(p, TOLD_MARK))
 		kb_warn_hint("save the input without the mark, or let the command split it into lines",
 			     "a key begins with a byte order mark, which makes it a different key");
 }
@@ -87,7 +80,7 @@ int kb_produce_text(struct produce *p, const char *text, size_t len)
 	}
 	if (p->key_sep)
 		split_key(p, &m);
-	if (p->null && m.value_len == 1 && begins(m.value, 1, "\r") && is_news(p, TOLD_RETURN))
+	if (p->null && m.value_len == 1 && !memcmp(m.value, "\r", 1) && is_news(p, TOLD_RETURN))
 		kb_warn("a value is a CR, not null; if lines end with CR LF, set --delimiter");
 	if (p->null && !m.value_len)
 		m.value = NULL;

@@ -30,15 +30,17 @@ static const struct kb_opt repair_opts[] = {
 
 static char *configured_dir(void)
 {
-	const struct kb_property *found = NULL;
+	const struct kb_property *found;
 	struct kb_properties props = { 0 };
 	size_t len;
 	char *text = kb_file_read(KB_SERVICE_FILE, KB_SMALL_FILE_MAX, &len), *dir;
+	const char *why = text ? kb_properties_parse(&props, text, len) : NULL;
 
-	if (text && !kb_properties_parse(&props, text, len))
-		found = kb_properties_find(&props, "log.dirs") ?:
-			kb_properties_find(&props, "log.dir");
-	dir = kb_strdup(found ? found->value : "/var/lib/kbroker");
+	found = kb_properties_find(&props, "log.dirs") ?: kb_properties_find(&props, "log.dir");
+	/* The directory may be named in a line that cannot be read. */
+	if (why)
+		kb_warn("%s, line %u: %s", KB_SERVICE_FILE, props.bad_line, why);
+	dir = why ? NULL : kb_strdup(found ? found->value : "/var/lib/kbroker");
 	kb_properties_free(&props);
 	free(text);
 	return dir;

@@ -67,7 +67,9 @@ static int read_token(char token[KB_WEB_TOKEN_MAX + 1], const char *path, FILE *
 	len = fread(text, 1, sizeof(text) - 2, file);
 	if (ferror(file))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
-	from = kt_text_trim(text, len, sizeof(text));
+	if (memchr(text, 0, len))
+		return kb_fail(EILSEQ, NULL, "%s " KT_NOT_UTF8, path);
+	from = kt_text_trim(text, len);
 	from[strcspn(from, " \t\r\n")] = '\0';
 	if (check_token(from, path) != KB_OK)
 		return KB_REFUSED;

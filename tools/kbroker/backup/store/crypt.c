@@ -432,8 +432,8 @@ static int read_key(struct crypt_store *s)
 	char text[FILE_BYTES_MAX];
 	struct stat st = { 0 };
 	int err = errno;
+	bool has_nul, valid;
 	size_t len = 0;
-	bool valid;
 
 	if (file) {
 		setbuf(file, NULL);
@@ -443,7 +443,8 @@ static int read_key(struct crypt_store *s)
 	}
 	if (err)
 		return kb_fail(err, NULL, "cannot read the key in %s: %s", s->path, strerror(err));
-	valid = parse_key(kt_text_trim(text, len, sizeof(text)), key);
+	has_nul = memchr(text, 0, len);
+	valid = parse_key(kt_text_trim(text, len), key);
 	if (valid) {
 		sodium.derive(s->key, sizeof(s->key), 1, "kbbackup", key);
 		sodium.derive(s->name_key, sizeof(s->name_key), 2, "kbbackup", key);
@@ -451,6 +452,9 @@ static int read_key(struct crypt_store *s)
 	}
 	explicit_bzero(text, sizeof(text));
 	explicit_bzero(key, sizeof(key));
+	if (!valid && has_nul)
+		return kb_fail(EINVAL, "a key is 32 random bytes in base64 or hexadecimal",
+			       "%s " KT_NOT_UTF8, s->path);
 	if (!valid)
 		return kb_fail(EINVAL, HINT_KEY,
 			       "%s has no key: a key is 32 random bytes in base64 or hexadecimal",

@@ -150,9 +150,8 @@ static void read_environment(struct values *all)
 			value = variable(settings[i].variables[j]);
 			if (value) {
 				char *copy = kb_strdup(value);
-				size_t len = strlen(copy);
 
-				set_value(&one, i, kt_text_trim(copy, len, len + 1),
+				set_value(&one, i, kt_text_trim(copy, strlen(copy)),
 					  KB_S3_ENVIRONMENT);
 				kb_s3_forget(copy);
 			}
@@ -313,7 +312,7 @@ static ssize_t load(struct search *s, const char *path, char *text, struct stat 
 
 static int read_file(struct search *s, const char *path, bool own)
 {
-	char *text = kb_alloc(2 * FILE_BYTES_MAX);
+	char *text = kb_alloc(FILE_BYTES_MAX + 1);
 	struct values one = { 0 };
 	struct reading r = { .path = path, .values = &one, .quiet = s->quiet };
 	struct stat st = { 0 };
@@ -325,7 +324,7 @@ static int read_file(struct search *s, const char *path, bool own)
 			      "%s is larger than 1 MiB, so it is not an S3 configuration file",
 			      path);
 	else if (len >= 0)
-		ret = read_text(s, text, kt_text_decode(text, (size_t)len, 2 * FILE_BYTES_MAX), own, &r);
+		ret = read_text(s, text, kt_bom_remove(text, (size_t)len), own, &r);
 	else if (len == -EXDEV)
 		ret = kb_fail(EPERM, "specify the file itself, or copy it",
 			      "%s leads out of a shared directory, by a link that %s", path,

@@ -127,12 +127,12 @@ static int errno_of(int status)
 /* The file is read for each attempt, because its owner replaces the token. */
 static int read_token(const char *path, char **token)
 {
-	size_t len;
-	char *text = kt_file_read(path, TOKEN_BYTES_MAX, &len);
+	const char *why;
+	char *text = kt_text_file_read(path, TOKEN_BYTES_MAX, &why);
 
 	if (!text)
-		return kb_store_fail(-ENOKEY, "cannot read the token file: %s", strerror(errno));
-	*token = kb_strdup(kt_text_trim(text, len, TOKEN_BYTES_MAX + 1));
+		return kb_store_fail(-ENOKEY, "cannot read the token file: %s", why);
+	*token = kb_strdup(kt_trim(text, KT_SPACES));
 	explicit_bzero(text, TOKEN_BYTES_MAX);
 	free(text);
 	return **token ? 0 : kb_store_fail(-EHOSTUNREACH, "the token file %s is empty", path);

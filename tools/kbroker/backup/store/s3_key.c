@@ -79,21 +79,16 @@ static const char *member(const json_t *object, const char *name)
 
 static const char *read_json(const char *json, size_t len, bool is_process, struct kb_s3_key *key)
 {
-	char *text = kb_alloc(2 * len + 1);
-	const json_t *expiration;
+	size_t mark = kt_bom_len(json, len);
+	json_t *root = json_loadb(json + mark, len - mark, 0, NULL);
+	const json_t *expiration = json_object_get(root, "Expiration");
 	const char *why;
-	json_t *root;
 
-	memcpy(text, json, len);
-	root = json_loadb(text, kt_text_decode(text, len, 2 * len + 1), 0, NULL);
-	explicit_bzero(text, 2 * len);
-	free(text);
-	expiration = json_object_get(root, "Expiration");
 	key->id = copy(member(root, "AccessKeyId"));
 	key->secret = copy(member(root, "SecretAccessKey"));
 	key->token = copy(member(root, is_process ? "SessionToken" : "Token"));
 	if (!json_is_object(root))
-		why = "it is not a JSON object";
+		why = memchr(json, 0, len) ? "it is not UTF-8" : "it is not a JSON object";
 	else if (is_process && json_number_value(json_object_get(root, "Version")) != 1)
 		why = "its Version is not the number 1";
 	else
