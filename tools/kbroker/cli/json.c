@@ -2,6 +2,7 @@
 /* Writing JSON; see json.h. Write errors stay in the FILE. */
 #include <inttypes.h>
 #include <math.h>
+#include <nettle/base64.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -166,20 +167,15 @@ void kb_json_array_end(struct kb_json *js)
 
 static void base64(struct kb_json *js, const unsigned char *p, size_t len)
 {
-	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+	/* Only the last piece gets padding, because the others are multiples of three bytes. */
+	constexpr size_t piece_max = 3 * 1024;
+	char text[BASE64_ENCODE_RAW_LENGTH(piece_max)];
 
 	putc_unlocked('"', js->out);
-	for (; len; p += 3, len -= len < 3 ? len : 3) {
-		unsigned int v = (unsigned int)p[0] << 16;
-
-		if (len > 1)
-			v |= (unsigned int)p[1] << 8;
-		if (len > 2)
-			v |= p[2];
-		putc_unlocked(digits[v >> 18], js->out);
-		putc_unlocked(digits[v >> 12 & 63], js->out);
-		putc_unlocked(len > 1 ? digits[v >> 6 & 63] : '=', js->out);
-		putc_unlocked(len > 2 ? digits[v & 63] : '=', js->out);
+	for (size_t piece; len; p += piece, len -= piece) {
+		piece = len < piece_max ? len : piece_max;
+		base64_encode_raw(text, piece, p);
+		fwrite_unlocked(text, 1, BASE64_ENCODE_RAW_LENGTH(piece), js->out);
 	}
 	putc_unlocked('"', js->out);
 }
