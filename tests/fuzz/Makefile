@@ -78,7 +78,8 @@ fuzz:
 
 $(PLAIN:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/%.o
 $(MODULE:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/module/%.o $(MODULE_OBJECTS) $(BUILD)/kmod/base/base64.o
-$(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/tools/common/text.o $(BUILD)/kmod/base/base64.o
+$(BUILD)/tlsconf: $(DAEMON_ALL) $(patsubst %,$(BUILD)/tools/common/%.o,keyvalue text) \
+	$(BUILD)/kmod/base/base64.o
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
 $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
 # The files of their parsers also have requests to the kernel, which they never make.

@@ -32,7 +32,7 @@ SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
 	$(wildcard $(patsubst %,$(TOP)/tools/kbrokerd/%/*.c,state controller broker)) $(TOP)/tools/kbrokerd/raft/voters.c \
 	$(addprefix $(TOP)/tools/kbroker/cli/,properties.c when.c) $(TOP)/tools/tlsd/principal.c \
-	$(TOP)/tools/common/text.c
+	$(addprefix $(TOP)/tools/common/,keyvalue.c text.c)
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)
 # These programs run elsewhere, but are built with the tests so that they keep compiling.

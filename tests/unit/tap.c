@@ -14,7 +14,8 @@
 static const struct tap_case * const tap_tables[] = {
 	varint_cases, record_cases, vector_cases, validate_cases, unpack_cases, builder_cases,
 	pack_cases, clean_cases, journal_cases,
-	random_cases, partitioner_cases, properties_cases, proof_cases, scram_cases, quota_cases, share_table_cases,
+	random_cases, partitioner_cases, keyvalue_cases,
+	properties_cases, proof_cases, scram_cases, quota_cases, share_table_cases,
 	decide_cases, encode_cases, state_cases, rescue_cases,
 	controller_cases, session_cases, library_cases, wire_cases, proto_cases, group_record_cases, group_wire_cases,
 	regex_cases, acl_cases, consumer_record_cases, planner_cases, moves_cases,

@@ -29,6 +29,7 @@ extern const struct tap_case clean_cases[];
 extern const struct tap_case random_cases[];
 extern const struct tap_case partitioner_cases[];
 extern const struct tap_case properties_cases[];
+extern const struct tap_case keyvalue_cases[];
 extern const struct tap_case library_cases[];
 extern const struct tap_case wire_cases[];
 extern const struct tap_case proto_cases[];

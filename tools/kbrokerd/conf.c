@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/base64.h"
+#include "common/keyvalue.h"
 #include "common/text.h"
 #include "conf.h"
 #include "kbrokerd/net/tls_files.h"
@@ -139,46 +140,43 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 	return fits;
 }
 
-static char *trim(char *words)
-{
-	return kt_trim_end(words + strspn(words, " \t"), KT_SPACES);
-}
+/** struct source - @take and @conf get the lines of @path; @why gets an error message */
+struct source {
+	kbd_taker take;
+	void *conf;
+	const char *path;
+	char *why;
+};
 
-static int take_line(kbd_taker take, void *conf, char *line, const char *path, unsigned int at, char *why)
+static int take_line(void *arg, const struct kt_keyvalue *line)
 {
-	static const char bom[] = "\xef\xbb\xbf";
+	const struct source *from = arg;
+	const char *path = from->path, *key = line->key;
+	unsigned int at = line->number;
+	char *why = from->why;
 	bool known = true;
-	char *value;
 
-	line = trim(at == 1 && !strncmp(line, bom, strlen(bom)) ? line + strlen(bom) : line);
-	if (!*line || *line == '#')
+	if (line->flaw)
+		return refuse(why, -EINVAL, "%s:%u: the line %s", path, at, line->flaw);
+	if (!line->value && (!*key || *key == '#'))
 		return 0;
-	value = strchr(line, '=');
-	if (!value)
-		return refuse(why, -EINVAL, "%s:%u: '%s' is not a line KEY=VALUE", path, at, line);
-	*value++ = '\0';
-	value = trim(value);
-	line = trim(line);
-	if (!take(conf, line, value, &known))
-		return refuse(why, -EINVAL, "%s:%u: invalid value for %s: '%s'", path, at, line, value);
+	if (!line->value)
+		return refuse(why, -EINVAL, "%s:%u: '%s' is not a line KEY=VALUE", path, at, key);
+	if (!from->take(from->conf, key, line->value, &known))
+		return refuse(why, -EINVAL, "%s:%u: invalid value for %s: '%s'", path, at, key,
+			      line->value);
 	if (!known)
-		return refuse(why, -EINVAL, "%s:%u: unknown key '%s'", path, at, line);
+		return refuse(why, -EINVAL, "%s:%u: unknown key '%s'", path, at, key);
 	return 0;
 }
 
 /* Pass each line of @file to @take, and close the file. */
 static int take_lines(kbd_taker take, void *conf, FILE *file, const char *path, char *why)
 {
-	unsigned int at = 0;
-	char *line = NULL;
-	size_t size = 0;
-	int err = 0;
+	int err = kt_keyvalue_read(file, take_line, &(struct source){ take, conf, path, why });
 
-	while (!err && getline(&line, &size, file) >= 0)
-		err = take_line(take, conf, line, path, ++at, why);
 	if (!err && (ferror(file) || !feof(file)))
 		err = refuse(why, -EIO, "cannot read %s: %s", path, strerror(errno));
-	free(line);
 	fclose(file);
 	return err;
 }
@@ -233,8 +231,12 @@ static int take_defaults(struct kbd_conf *conf, char *why)
 
 	if (!text(getenv(name) ?: "", words, sizeof(words)))
 		return refuse(why, -EINVAL, "%s is too long", name);
-	for (unsigned int at = 1; rest && !err; at++)
-		err = take_line(take_node, conf, strsep(&rest, KT_SPACES), name, at, why);
+	for (unsigned int at = 1; rest && !err; at++) {
+		struct kt_keyvalue word = kt_keyvalue_split(strsep(&rest, KT_SPACES));
+
+		word.number = at;
+		err = take_line(&(struct source){ take_node, conf, name, why }, &word);
+	}
 	return err;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/keyvalue.h"
 #include "guest.h"
 
 char **split_lines(char *text)
@@ -72,14 +73,5 @@ void notes_write(const char *path, char *const words[])
 /* Returns the value of a line KEY=VALUE, or "". It is not freed. */
 const char *stored(const char *path, const char *key)
 {
-	FILE *file = fopen(path, "re");
-	size_t len = strlen(key);
-	char line[512], *value = NULL;
-
-	while (file && !value && fgets(line, sizeof(line), file))
-		if (!strncmp(line, key, len) && line[len] == '=')
-			value = strndup(line + len + 1, strcspn(line + len + 1, "\r\n"));
-	if (file)
-		fclose(file);
-	return value ?: "";
+	return kt_keyvalue_get(path, key) ?: "";
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "broker/config_listeners.h"
+#include "common/file.h"
 #include "kbroker.h"
 #include "kernel/configs.h"
 
@@ -693,6 +694,26 @@ int kb_server_file_read(struct kb_server_file *file, const char *path)
 	ret = file->path ? read_file(file) : KB_REFUSED;
 	kb_file_where(file, 0);
 	return ret;
+}
+
+/**
+ * kb_server_file_get() - copy the value of @name in the file @path; "" if there is none
+ *
+ * Nothing is reported: the lines from the first wrong one on are left out.
+ */
+void kb_server_file_get(const char *path, const char *name, char *value, size_t size)
+{
+	struct kb_properties props = { 0 };
+	const struct kb_property *prop;
+	size_t len;
+	char *text = kt_file_read(path, FILE_MAX, &len);
+
+	if (text)
+		kb_properties_parse(&props, text, len);
+	prop = kb_properties_find(&props, name);
+	snprintf(value, size, "%s", prop ? prop->value : "");
+	kb_properties_free(&props);
+	free(text);
 }
 
 /** kb_server_file_is_true() - whether the file @path exists and turns the config @name on */

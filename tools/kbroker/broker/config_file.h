@@ -56,6 +56,7 @@ void kb_server_file_add(struct kb_server_file *file, const char *name, const cha
 			const char *origin);
 int kb_server_file_apply(struct kb_server_file *file);
 void kb_server_file_compare(const struct kb_server_file *file, const char *name, const char *value);
+void kb_server_file_get(const char *path, const char *name, char *value, size_t size);
 bool kb_server_file_is_true(const char *path, const char *name);
 bool kb_server_file_has_other_dir(const char *path, const char *dir);
 void kb_server_file_note(const struct kb_server_file *file, const char *broker);

@@ -11,6 +11,7 @@
 
 #include "cluster/adopt.h"
 #include "cluster/unfinished.h"
+#include "common/keyvalue.h"
 #include "kbrokerd/files.h"
 #include "kbrokerd/raft/opener.h"
 #include "kbrokerd/raft/rescue_files.h"
@@ -101,14 +102,13 @@ void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE])
 
 static bool has_key(const char *line, const char *const pairs[])
 {
-	size_t len;
+	char *copy = kb_strdup(line);
+	const char *key = kt_keyvalue_split(copy).key;
 
-	line += strspn(line, " \t\xef\xbb\xbf");
-	len = strcspn(line, " \t=");
-	for (; *pairs; pairs += 2)
-		if (strlen(*pairs) == len && !strncmp(line, *pairs, len))
-			return true;
-	return false;
+	while (*pairs && strcmp(*pairs, key))
+		pairs += 2;
+	free(copy);
+	return *pairs;
 }
 
 /**

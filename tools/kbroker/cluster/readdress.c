@@ -161,8 +161,8 @@ static void warn_of_file(const char *broker, const char *old_host)
 	char *file = kb_node_config(broker);
 
 	if (file) {
-		kb_read_key("", file, "listeners", listeners, sizeof(listeners));
-		kb_read_key("", file, "advertised.listeners", advertised, sizeof(advertised));
+		kb_server_file_get(file, "listeners", listeners, sizeof(listeners));
+		kb_server_file_get(file, "advertised.listeners", advertised, sizeof(advertised));
 		if (strstr(listeners, item) || strstr(advertised, item))
 			kb_warn("%s has listeners at the old address %s: change them before the broker next starts",
 				file, old_host);
@@ -180,8 +180,9 @@ static int check_file(const struct kb_setup *node, const char *broker, const cha
 	int ret = KB_OK;
 
 	if (file && !kbd_is_wildcard(node->address) && !kb_daemon_conf_read(node->dir).sasl) {
-		kb_read_key("", file, "listeners", listeners, sizeof(listeners));
-		kb_read_key("", file, "listener.security.protocol.map", protocols, sizeof(protocols));
+		kb_server_file_get(file, "listeners", listeners, sizeof(listeners));
+		kb_server_file_get(file, "listener.security.protocol.map", protocols,
+				   sizeof(protocols));
 	}
 	if (strcasestr(listeners, item) && (strcasestr(listeners, "SASL_") || strcasestr(protocols, "SASL_")))
 		ret = kb_fail(EINVAL, "give it the new address there, and repeat the command",

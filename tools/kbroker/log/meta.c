@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/utf16.h"
+#include "common/keyvalue.h"
 #include "common/text.h"
 #include "log/dir.h"
 #include "log/meta.h"
@@ -31,22 +32,21 @@ static bool take_id(const char *text, char *to)
 	return true;
 }
 
-static bool take_line(struct kb_meta *meta, char *line)
+static bool take_line(struct kb_meta *meta, char *text)
 {
-	const char *key = kt_trim(strsep(&line, "="), KT_SPACES), *value;
+	struct kt_keyvalue line = kt_keyvalue_split(text);
+	char *key = line.key, *value = line.value;
 
 	meta->comment |= *key == '#';
 	if (*key == '#' || *key == '!')
 		return true;
-	if (!line)
+	if (!value)
 		return !*key;
-	line = kt_trim(line, KT_SPACES);
-	if (*line == '"' || *line == '\'') {
+	if (*value == '"' || *value == '\'') {
 		meta->error = EBADMSG;
-		line++;
-		line[strcspn(line, "\"'")] = '\0';
+		value++;
+		value[strcspn(value, "\"'")] = '\0';
 	}
-	value = line;
 	meta->member |= !strcmp(key, "cluster.id");
 	if (!strcmp(key, "version"))
 		return take_number(value, &meta->version);

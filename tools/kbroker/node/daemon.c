@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <spawn.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -12,14 +13,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/keyvalue.h"
 #include "kbrokerd/net/rpc.h"
 #include "kbrokerd/net/tls_files.h"
 #include "kernel/device.h"
 #include "node/daemon.h"
-
-/* The daemon ignores the blanks and the byte order mark that editors leave in its files. */
-#define BLANKS	" \t"
-#define BOM	"\xef\xbb\xbf"
 
 /* How long to wait for an answer; a daemon that can't reach the controller says so after five seconds */
 #define ANSWER_S	90
@@ -61,44 +59,45 @@ struct wanted {
 	size_t size;
 };
 
-static void take_line(char *line, const struct wanted *wanted)
+/** struct reading - the keys that are @wanted from the file @path */
+struct reading {
+	const struct wanted *wanted;
+	const char *path;
+};
+
+static int take_line(void *arg, const struct kt_keyvalue *line)
 {
-	size_t end = strlen(line);
+	const struct reading *reading = arg;
+	static atomic_bool warned;
 
-	while (end && strchr(BLANKS "\r\n", line[end - 1]))
-		line[--end] = '\0';
-	line += strspn(line, BLANKS BOM);
-	for (; wanted->key; wanted++) {
-		size_t len = strlen(wanted->key);
-		const char *at;
-
-		if (strncmp(line, wanted->key, len))
-			continue;
-		at = line + len + strspn(line + len, BLANKS);
-		if (*at++ == '=')
-			snprintf(wanted->value, wanted->size, "%s", at + strspn(at, BLANKS));
-	}
+	if (line->flaw && !atomic_exchange(&warned, true))
+		kb_warn("%s:%u: the line %s", reading->path, line->number, line->flaw);
+	for (const struct wanted *each = reading->wanted; line->value && each->key; each++)
+		if (!strcmp(line->key, each->key))
+			snprintf(each->value, each->size, "%s", line->value);
+	return 0;
 }
 
 /* The last line of a key counts. The value of a missing key is left as it is. */
-static void read_keys(const char *dir, const char *name, const struct wanted *wanted)
+static void read_daemon_conf(const char *dir, const struct wanted *wanted)
 {
-	char *path = kb_asprintf("%s/%s", dir, name), *line = NULL;
+	char *path = kb_asprintf("%s/daemon.conf", dir);
 	FILE *file = fopen(path, "re");
-	size_t room = 0;
 
-	free(path);
-	while (file && getline(&line, &room, file) >= 0)
-		take_line(line, wanted);
-	free(line);
-	if (file)
+	if (file) {
+		kt_keyvalue_read(file, take_line, &(struct reading){ wanted, path });
 		fclose(file);
+	}
+	free(path);
 }
 
 void kb_read_key(const char *dir, const char *name, const char *key, char *value, size_t size)
 {
-	value[0] = '\0';
-	read_keys(dir, name, (const struct wanted[]){ { key, value, size }, { 0 } });
+	char *path = kb_asprintf("%s/%s", dir, name), *found = kt_keyvalue_get(path, key);
+
+	snprintf(value, size, "%s", found ?: "");
+	free(found);
+	free(path);
 }
 
 struct kb_daemon_conf kb_daemon_conf_read(const char *dir)
@@ -127,7 +126,7 @@ struct kb_daemon_conf kb_daemon_conf_read(const char *dir)
 		{ 0 }
 	};
 
-	read_keys(dir, "daemon.conf", wanted);
+	read_daemon_conf(dir, wanted);
 	conf.sasl = atoi(sasl);
 	conf.tls = atoi(tls);
 	conf.data_only = atoi(data_only);

@@ -59,9 +59,9 @@ static char *default_dir(void)
 
 	kb_running_get(kb_broker_name(), &running);
 	if (!dir[0])
-		kb_read_key("", KB_SERVICE_FILE, "log.dirs", dir, sizeof(running.dir));
+		kb_server_file_get(KB_SERVICE_FILE, "log.dirs", dir, sizeof(running.dir));
 	if (!dir[0])
-		kb_read_key("", KB_SERVICE_FILE, "log.dir", dir, sizeof(running.dir));
+		kb_server_file_get(KB_SERVICE_FILE, "log.dir", dir, sizeof(running.dir));
 	if (dir[0] != '/')
 		strcpy(dir, "/var/lib/kbroker");
 	real = realpath(dir, NULL);

@@ -207,7 +207,8 @@ static void set_variables(void)
 	ssize_t n = readlink("/proc/self/exe", exe, sizeof(exe) - 1);
 
 	exe[n < 0 ? 0 : n] = '\0';
-	kb_read_key("", access(conf, R_OK) ? KB_SERVICE_FILE : conf, "log.dirs", dir, sizeof(dir));
+	kb_server_file_get(access(conf, R_OK) ? KB_SERVICE_FILE : conf, "log.dirs", dir,
+			   sizeof(dir));
 	setenv("exe", exe, 1);
 	setenv("broker", kb_broker_name(), 1);
 	setenv("daemon", daemon, 1);
