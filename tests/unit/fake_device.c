@@ -364,7 +364,8 @@ static int fake_ioctl(struct fake_open *o, unsigned long cmd, void *arg)
 		expect_eq(info->size, sizeof(*info));
 		info->partitions = fake.partitions;
 		info->batch_bytes_max = fake.batch_bytes_max;
-		info->features = fake.old_module ? 0 : KBROKER_FEATURE_ROUND | KBROKER_FEATURE_ANSWER;
+		/* Version 0.6.0 has all the features before this one. */
+		info->features = KBROKER_FEATURE_TXN_MEMBER * (fake.old_module ? 1 : 2) - 1;
 		return sizeof(*info);
 	case KBROKER_IOC_GET_POSITION:
 		position->partition = o->partition;
@@ -385,7 +386,7 @@ static int fake_ioctl(struct fake_open *o, unsigned long cmd, void *arg)
 		o->partition = ((struct kbroker_target *)arg)->partition;
 		return 0;
 	case KBROKER_IOC_WRITE_ROUND:
-		return fake.old_module ? fake_fail(ENOTTY) : fake_write_round(o, arg);
+		return fake_write_round(o, arg);
 	case KBROKER_IOC_LAST_WRITE:
 		*(struct kbroker_result *)arg = o->result;
 		return 0;

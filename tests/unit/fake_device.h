@@ -19,7 +19,7 @@
  * @partitions: partitions of the topic
  * @batch_bytes_max: max.message.bytes
  * @commit_on_sync: records are committed by fsync(), not by write()
- * @old_module: the module has neither rounds nor jobs for later
+ * @old_module: the module is of version 0.6.0
  * @async: nothing is ever synced, yet everything is committed
  * @write_error: errno that the next write fails with, once
  * @write_error_after: so many writes succeed before that

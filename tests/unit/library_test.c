@@ -375,7 +375,7 @@ static void send_some(struct kbroker_producer *producer, int count)
 }
 
 /* Errors of writes and syncs reach exactly the records concerned */
-static void produce_errors(bool old_module)
+static void produce_errors(void)
 {
 	struct kbroker_producer_config config = producer_defaults;
 	static struct delivered all;
@@ -383,7 +383,6 @@ static void produce_errors(bool old_module)
 
 	tap_context("write fails");
 	fake_reset(1);
-	fake.old_module = old_module;
 	producer = open_producer(&config, &all);
 	fake.write_error = ENOSPC;
 	send_some(producer, 10);
@@ -416,7 +415,6 @@ static void produce_errors(bool old_module)
 
 	tap_context("a batch has its result before the next write of its partition");
 	fake_reset(1);
-	fake.old_module = old_module;
 	producer = open_producer(&config, &all);
 	fake_set_write_again(INT_MAX);
 	send_some(producer, 1);
@@ -436,7 +434,6 @@ static void produce_errors(bool old_module)
 	expect_eq(kbroker_producer_close(producer), 0);
 
 	fake_reset(1);
-	fake.old_module = old_module;
 	config.batch_bytes = 10000;
 	producer = open_producer(&config, &all);
 	all.count = 20;
@@ -470,7 +467,6 @@ static void produce_errors(bool old_module)
 
 	tap_context("without a callback");
 	fake_reset(1);
-	fake.old_module = old_module;
 	config.delivered = NULL;
 	producer = open_producer(&config, NULL);
 	fake.write_error = EIO;
@@ -541,7 +537,7 @@ static void produce_growing(bool old_program)
 	expect_eq(all.partitions[0], kbroker_partition_of(config.partitioner, "key1", 4, count));
 }
 
-static void produce_for_later(bool old_module)
+static void produce_for_later(void)
 {
 	static const char header[] = KBROKER_HEADER_DELIVER_AT "\0101234";
 	struct kbroker_producer_config config = producer_defaults;
@@ -550,21 +546,19 @@ static void produce_for_later(bool old_module)
 	const uint8_t *log;
 	size_t len;
 
-	tap_context("a job for later, old module: %d", old_module);
+	tap_context("a job for later");
 	fake_reset(1);
-	fake.old_module = old_module;
 	producer = open_producer(&config, NULL);
 	expect_eq(kbroker_producer_send_at(producer, &m, -1, NULL), -EINVAL);
-	expect_eq(kbroker_producer_send_at(producer, &m, 1234, NULL), old_module ? -EOPNOTSUPP : 0);
+	expect_eq(kbroker_producer_send_at(producer, &m, 1234, NULL), 0);
 	expect_eq(kbroker_producer_close(producer), 0);
 	log = fake_log(0, &len);
-	expect(old_module ? !len : !memcmp(log + len - strlen(header), header, strlen(header)));
+	expect(!memcmp(log + len - strlen(header), header, strlen(header)));
 }
 
 static void test_produce_errors(void)
 {
-	produce_errors(false);
-	produce_errors(true);
+	produce_errors();
 	produce_gapless();
 }
 
@@ -572,8 +566,24 @@ static void test_produce_versions(void)
 {
 	produce_growing(false);
 	produce_growing(true);
-	produce_for_later(false);
-	produce_for_later(true);
+	produce_for_later();
+}
+
+static void test_old_module(void)
+{
+	struct kbroker_consumer_config reading = KBROKER_CONSUMER_CONFIG_INIT;
+	struct kbroker_producer_config writing = producer_defaults;
+	struct kbroker_producer *producer;
+	struct kbroker_consumer *consumer;
+
+	fake_reset(1);
+	fake.old_module = true;
+	reading.mount = FAKE_MOUNT;
+	writing.mount = FAKE_MOUNT;
+	expect_eq(kbroker_producer_open(&producer, FAKE_TOPIC, &writing), -ENOPKG);
+	expect_eq(kbroker_consumer_open(&consumer, FAKE_TOPIC, &reading), -ENOPKG);
+	expect_eq(fake_counts.open, 0);
+	expect(strstr(kbroker_strerror(-ENOPKG), "'kbroker upgrade'"));
 }
 
 static void test_produce_limits(void)
@@ -911,6 +921,7 @@ const struct tap_case library_cases[] = {
 	{ "library: reader: offsets, control batches, damage", test_reader },
 	{ "library: produce with every codec and partitioner, consume it all", test_produce },
 	{ "library: producer errors", test_produce_errors },
+	{ "library: a module before 0.7.0 is refused", test_old_module },
 	{ "library: producers of old and new programs and modules", test_produce_versions },
 	{ "library: producer limits", test_produce_limits },
 	{ "library: many threads", test_threads },

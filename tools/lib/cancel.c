@@ -20,7 +20,7 @@ static int kbl_cancel_try(int fd, const struct kbroker_answer *answer, bool *cha
 	if (!ioctl(fd, KBROKER_IOC_ANSWER, answer))
 		*changed = true;
 	else if (errno != EALREADY)
-		return errno == ENOTTY ? -EOPNOTSUPP : -errno;
+		return -errno;
 	if (!*changed)
 		return -EALREADY;
 	/* After a signal, the caller's next attempt would take the job for one that has run. */

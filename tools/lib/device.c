@@ -37,6 +37,15 @@ const char *kbl_mount(const char *mount)
 	return mount && *mount ? mount : KBL_MOUNT_DEFAULT;
 }
 
+/* A device does not tell the module's version, but 0.7.0 is the first with this feature. */
+static int kbl_check_module(int fd)
+{
+	struct kbroker_info info;
+
+	return kbl_device_info(fd, &info) ?:
+	       info.features & KBROKER_FEATURE_TXN_MEMBER ? 0 : -ENOPKG;
+}
+
 int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format)
 {
 	char path[PATH_MAX];
@@ -53,12 +62,10 @@ int kbl_node_open(const char *mount, const char *topic, const char *node, int fl
 	fd = open(path, flags | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	if (ioctl(fd, KBROKER_IOC_SET_FORMAT, &format)) {
-		err = -errno;
+	err = ioctl(fd, KBROKER_IOC_SET_FORMAT, &format) ? -errno : kbl_check_module(fd);
+	if (err)
 		close(fd);
-		return err;
-	}
-	return fd;
+	return err ?: fd;
 }
 
 int kbl_device_open(const char *mount, const char *topic, int partition, int flags)

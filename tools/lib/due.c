@@ -42,9 +42,6 @@ int kbroker_producer_send_at(struct kbroker_producer *p, const struct kbroker_me
 
 	if (due_ms < 0 || job.headers_len > S32_MAX || (job.headers_len && !job.headers))
 		return kbl_due_refuse(p, -EINVAL);
-	/* Queues obey the header since the version that brought this feature. */
-	if (!(__atomic_load_n(&p->features, __ATOMIC_RELAXED) & KBROKER_FEATURE_ANSWER))
-		return kbl_due_refuse(p, -EOPNOTSUPP);
 	if (kbl_due_is_too_late(p, job.timestamp, due_ms))
 		return kbl_due_refuse(p, -ETIME);
 	headers = malloc(job.headers_len + size);

@@ -54,6 +54,8 @@ const char *kbroker_strerror(int error)
 		return "the group does not order its jobs by key (share.order.by.key)";
 	case ENOSPC:
 		return "the disk is full";
+	case ENOPKG:
+		return "the loaded module is older than 0.7.0; 'kbroker upgrade' replaces it";
 	default:
 		return strerror(abs(error));
 	}

@@ -130,7 +130,8 @@ const char *kbl_mount(const char *mount);
  * @partition: a partition, or -1 for "all"
  * @flags: O_RDONLY or O_WRONLY
  *
- * Return: a descriptor; -EINVAL for a name that can't be a topic's; or an error of open(2) or the device.
+ * Return: a descriptor; -EINVAL for a name that can't be a topic's; -ENOPKG if the module is
+ * older than 0.7.0; or an error of open(2) or the device.
  */
 int kbl_device_open(const char *mount, const char *topic, int partition, int flags);
 

@@ -357,16 +357,9 @@ static bool kbl_member_is_cut_off(const struct kbroker_member *m)
 /* An ioctl about transactions, with the lock; -EAGAIN if the broker has gone and is awaited */
 static int kbl_member_ask(struct kbroker_member *m, unsigned long request, void *arg)
 {
-	struct kbroker_info info;
 	int err = ioctl(m->fd, request, arg) ? -errno : 0;
 
-	if (!err)
-		return 0;
-	if (kbl_link_check(&m->link))
-		return -EAGAIN;
-	if (!kbl_device_info(m->fd, &info) && !(info.features & KBROKER_FEATURE_TXN_MEMBER))
-		return -EOPNOTSUPP;
-	return err;
+	return err && kbl_link_check(&m->link) ? -EAGAIN : err;
 }
 
 static int kbl_member_enter(struct kbroker_member *m, __s32 transaction)
@@ -430,7 +423,7 @@ int kbroker_member_rewind(struct kbroker_member *m, int32_t partition, int64_t o
 	return err;
 }
 
-/* false: there is no page, as with a module before version 0.3 */
+/* false: there is no page, as when the process has no descriptor left */
 static bool kbl_member_map(struct kbroker_member *m)
 {
 	void *page = m->progress == &m->no_page ? NULL : m->progress;

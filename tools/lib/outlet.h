@@ -25,7 +25,6 @@
  * @fd_lock: also held to change @fd and @in_transaction; its holder never waits for the broker
  * @fd: the device, or -1 while the broker is away
  * @retention: the last answer of the device; only @fd_lock guards it
- * @has_rounds: the module has KBROKER_IOC_WRITE_ROUND
  * @in_transaction: the producer's records belong to a transaction
  * @joined: @fd has joined a transaction
  *
@@ -39,7 +38,6 @@ struct kbl_outlet {
 	struct kbl_lock fd_lock;
 	int fd;
 	struct kbroker_retention retention;
-	bool has_rounds;
 	bool in_transaction;
 	bool joined;
 };
@@ -66,7 +64,7 @@ void kbl_outlet_close(struct kbl_outlet *out);
 /** kbl_outlet_leave() - take the device out of its transaction; 0 or a negative errno */
 int kbl_outlet_leave(struct kbl_outlet *out);
 /**
- * kbl_outlet_write() - KBROKER_IOC_WRITE_ROUND, also on a module that lacks it
+ * kbl_outlet_write() - KBROKER_IOC_WRITE_ROUND
  *
  * Return: 0 if each write has its result. After an error nothing was written: -EAGAIN if the
  * outlet waits and the broker is away; an error of the ioctl.

@@ -131,10 +131,7 @@ noinline void kbl_producer_follow(struct kbroker_producer *p)
 	struct kbroker_info info;
 
 	p->asked = kbl_tick_ms();
-	if (p->pinned || kbl_outlet_info(&p->outlet, &info))
-		return;
-	__atomic_store_n(&p->features, (u32)info.features, __ATOMIC_RELAXED);
-	if (info.partitions <= p->era.partitions)
+	if (p->pinned || kbl_outlet_info(&p->outlet, &info) || info.partitions <= p->era.partitions)
 		return;
 	filling = calloc(info.partitions, sizeof(*filling));
 	if (!filling)
@@ -532,7 +529,6 @@ static int kbl_producer_ask(struct kbroker_producer *p)
 	if (!info.partitions || info.batch_bytes_max <= KBR_BATCH_HEADER_LEN)
 		return -EPROTO;
 	p->era.partitions = info.partitions;
-	p->features = (u32)info.features;
 	p->batch_bytes_max = info.batch_bytes_max < KBR_BATCH_BYTES_MAX ? info.batch_bytes_max :
 			     KBR_BATCH_BYTES_MAX;
 	p->batch_bytes = p->config.batch_bytes < p->batch_bytes_max ? p->config.batch_bytes :

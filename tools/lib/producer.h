@@ -88,7 +88,6 @@ struct kbl_queue {
  * @thread: the sender
  * @outlet: the device
  * @round: the state of round.c
- * @features: KBROKER_FEATURE_* of the module (atomic)
  * @impatient: kbroker_producer_stop_waiting() was called (atomic)
  * @pinned: the producer ignores partitions that are added
  * @gapless: a partition gets no records after one has failed; set before the first record
@@ -126,7 +125,6 @@ struct kbroker_producer {
 	pthread_t thread;
 	struct kbl_outlet outlet;
 	struct kbl_round *round;
-	u32 features;
 	bool impatient;
 	bool pinned;
 	bool gapless;

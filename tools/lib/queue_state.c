@@ -17,10 +17,7 @@
 /* Name the limit that keeps the group from new jobs. Busy workers reach limits without trouble. */
 static const char *limit_of(const int64_t *figures)
 {
-	/* Below cluster level 7, delayed jobs count against the record locks. */
-	int64_t failed = FIGURE(FAILED) + (FIGURE(WAITING_ROOM) < 0 ? FIGURE(DELAYED) : 0);
-
-	if (!FIGURE(ROOM) && failed > FIGURE(WORKING))
+	if (!FIGURE(ROOM) && FIGURE(FAILED) > FIGURE(WORKING))
 		return "failed jobs have reached share.partition.max.record.locks";
 	if (FIGURE(WAITING_ROOM))
 		return NULL;
@@ -56,9 +53,7 @@ bool kbl_queue_problem(const int64_t *figures, const char *dead_error,
 static int ask(int fd, int32_t partition, struct kbroker_queue *queue)
 {
 	*queue = (struct kbroker_queue){ .partition = partition };
-	if (ioctl(fd, KBROKER_IOC_GET_QUEUE, queue))
-		return errno == ENOTTY ? -EOPNOTSUPP : -errno;
-	return 0;
+	return ioctl(fd, KBROKER_IOC_GET_QUEUE, queue) ? -errno : 0;
 }
 
 int kbl_queue_flags(int fd)

@@ -37,7 +37,7 @@ bool kbl_queue_problem(const int64_t *figures, const char *dead_error,
 		       char text[KBL_QUEUE_PROBLEM_SIZE]);
 /** kbl_queue_flags() - KBROKER_QUEUE_* of the worker @fd, or a negative errno; never waits */
 int kbl_queue_flags(int fd);
-/** kbl_queue_look() - ask the leaders; 0, or -EOPNOTSUPP if the module or the cluster is too old */
+/** kbl_queue_look() - ask the leaders; 0 or a negative errno */
 int kbl_queue_look(int fd, struct kbl_queue_state *state);
 
 #endif /* _KB_LIB_QUEUE_STATE_H */

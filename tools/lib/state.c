@@ -67,7 +67,7 @@ int kbl_state_of_queue(int fd, const char *group, const struct kbl_why *why)
 	int err = kbl_queue_look(fd, &queue);
 
 	if (err)
-		return err == -EOPNOTSUPP ? KBROKER_STATE_IDLE : err;
+		return err;
 	if (queue.unfinished && (queue.flags & KBROKER_QUEUE_PAUSED))
 		return kbl_state_tell(why, KBROKER_STATE_STUCK,
 				      "the group is paused until 'kbroker group resume %s'", group);

@@ -70,20 +70,9 @@ struct kbroker_worker {
 	struct kbl_taken taken[];
 };
 
-/* A module without KBROKER_IOC_ANSWER has neither reasons nor the types after KBROKER_ACK_REDRIVE. */
 static int kbl_worker_send(struct kbroker_worker *w, const struct kbroker_answer *answer)
 {
-	bool new_type = answer->ack.type >= KBROKER_ACK_LATER && answer->ack.type <= KBROKER_ACK_REVOKE;
-
-	if (new_type || answer->reason_len) {
-		if (!TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ANSWER, answer)))
-			return 0;
-		if (errno != ENOTTY)
-			return -errno;
-		if (new_type)
-			return -EOPNOTSUPP;
-	}
-	return TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ACK, &answer->ack)) ? -errno : 0;
+	return TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ANSWER, answer)) ? -errno : 0;
 }
 
 static struct kbl_taken *kbl_worker_find(struct kbroker_worker *w, s32 partition, s64 offset)
@@ -313,8 +302,7 @@ static int kbl_worker_confirm(struct kbroker_worker *w, const struct kbroker_rec
 	if (!twin)
 		return kbl_worker_send_for(w, rec, KBROKER_ACK_RENEW, 0);
 	/* After a crash another job can have this offset, and the two answers would look alike. */
-	if (kbl_worker_send_for(w, rec, KBROKER_ACK_LATER, KBL_WORKER_TWIN_MS) == -EOPNOTSUPP)
-		kbl_worker_send_for(w, rec, KBROKER_ACK_RELEASE, KBL_WORKER_TWIN_MS);
+	kbl_worker_send_for(w, rec, KBROKER_ACK_LATER, KBL_WORKER_TWIN_MS);
 	return -ESTALE;
 }
 
@@ -402,8 +390,7 @@ static int kbl_worker_settle(struct kbroker_worker *w, const struct kbroker_answ
 	if (!job && w->link.waits)
 		return -ENOENT;
 	err = job && job->lost ? -ESTALE : kbl_worker_tell(w, answer);
-	if (!job || err == -EINVAL || err == -EOPNOTSUPP ||
-	    (!err && answer->ack.type == KBROKER_ACK_RENEW))
+	if (!job || err == -EINVAL || (!err && answer->ack.type == KBROKER_ACK_RENEW))
 		return err;
 	if (job->lost)
 		err = -ESTALE;

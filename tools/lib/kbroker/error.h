@@ -14,6 +14,9 @@ extern "C" {
  * Where strerror() would mislead, the text says what the broker means. For EPERM it names the device access rule that a
  * container or a service lacks.
  *
+ * Each function that opens a device fails with -ENOPKG if the loaded module is older than
+ * version 0.7.0.
+ *
  * Return: a text that is valid until the thread calls this function or strerror() again.
  */
 const char *kbroker_strerror(int error);

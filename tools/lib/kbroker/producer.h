@@ -150,8 +150,7 @@ int kbroker_producer_send(struct kbroker_producer *producer, const struct kbroke
  *
  * A group delivers the job early if its share.delay.max.ms is shorter.
  *
- * Return: like kbroker_producer_send(); -EOPNOTSUPP if the module is older than 0.4;
- * -ETIME if the topic's retention could delete the job first (a module of 0.4 does not tell).
+ * Return: like kbroker_producer_send(); -ETIME if the topic's retention could delete the job first.
  */
 int kbroker_producer_send_at(struct kbroker_producer *producer,
 			     const struct kbroker_message *message, int64_t due_ms, void *opaque);

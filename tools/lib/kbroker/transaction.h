@@ -37,8 +37,7 @@ extern "C" {
  *	since readers wait for its end; 0 for one minute
  *
  * Return: a file descriptor, to be closed by the caller; -EINVAL if @timeout_ms is more than
- * transaction.max.timeout.ms; -EOPNOTSUPP if not all brokers of the cluster support
- * transactions; -ENOTTY if the module does not; -ENFILE if too many are open; or an error of
+ * transaction.max.timeout.ms; -ENFILE if too many are open; or an error of
  * the devices. Without a @delivered callback also the error of an earlier record.
  * With KBROKER_OPEN_WAIT it waits for the broker, until a signal (-EINTR).
  */
@@ -113,7 +112,7 @@ int kbroker_producer_abort(struct kbroker_producer *producer, int transaction);
  * since the member got its last record, the transaction cannot commit, and the record comes again.
  *
  * Return: 0; -EBUSY if the member has consumed records in a transaction that is still open;
- * -EOPNOTSUPP if the module or the cluster is too old; -EINTR; or as kbroker_producer_join().
+ * -EINTR; or as kbroker_producer_join().
  */
 int kbroker_member_join(struct kbroker_member *member, int transaction);
 

@@ -54,9 +54,9 @@ struct kbroker_worker_config {
  * @group: name of the group, 1 to 249 bytes without "/"; it is created if it does not exist
  * @config: settings; NULL for the defaults
  *
- * Return: 0; -EINVAL; -ENOMEM; -EBUSY if @group is a consumer group; -EOPNOTSUPP if the cluster
- * needs an upgrade first; -ETIMEDOUT or -EINTR while it waits for the coordinator; or an error of open(2).
- * With KBROKER_OPEN_ORDERED: -EBADE if order is off; -EOPNOTSUPP if the module cannot tell.
+ * Return: 0; -EINVAL; -ENOMEM; -EBUSY if @group is a consumer group; -ETIMEDOUT or -EINTR while it
+ * waits for the coordinator; or an error of open(2).
+ * With KBROKER_OPEN_ORDERED: -EBADE if order is off.
  */
 int kbroker_worker_open(struct kbroker_worker **worker, const char *topic, const char *group,
 			const struct kbroker_worker_config *config);
@@ -91,8 +91,7 @@ void kbroker_worker_return_ahead(struct kbroker_worker *worker);
  *	0 for other types
  *
  * Return: 0; -ESTALE if the worker has lost the job, which is delivered again; -ENOENT if it has
- * not taken the job; -EOPNOTSUPP if the module or the cluster's level is too old for @type, and the
- * worker still holds the job; -EINVAL; -ENODEV.
+ * not taken the job; -EINVAL; -ENODEV.
  */
 int kbroker_worker_ack(struct kbroker_worker *worker, const struct kbroker_message *job, enum kbroker_ack_type type,
 		       uint32_t delay_ms);
@@ -104,8 +103,6 @@ int kbroker_worker_ack(struct kbroker_worker *worker, const struct kbroker_messa
  * @type: KBROKER_ACK_RELEASE or _REJECT; any type if there is no reason
  * @delay_ms: as for kbroker_worker_ack()
  * @reason: text for the job's dead letter, or NULL; it is cut to KBROKER_REASON_MAX bytes
- *
- * If the module or the cluster's level is too old for reasons, the job is acknowledged without one.
  *
  * Return: as kbroker_worker_ack().
  */
@@ -126,7 +123,7 @@ int kbroker_worker_answer(struct kbroker_worker *worker, const struct kbroker_me
  * Return: 0, or an error:
  * -EALREADY: the range has no job to change. -ERANGE: @first is beyond the partition's last record.
  * -ENOBUFS: too many jobs before the range would have to wait (share.partition.max.waiting).
- * -EAGAIN: the partition's leader is not ready. -EOPNOTSUPP: the module or the cluster's level is too old.
+ * -EAGAIN: the partition's leader is not ready.
  * -EACCES, -EINVAL or -ENODEV.
  */
 int kbroker_worker_change(struct kbroker_worker *worker, int32_t partition, int64_t first, int64_t last,
@@ -170,7 +167,7 @@ int kbroker_worker_paused(struct kbroker_worker *worker);
 /**
  * kbroker_worker_ordered() - whether the worker's group has share.order.by.key
  *
- * Return: 1 or 0; -EAGAIN while the broker is away; -EOPNOTSUPP if the module cannot tell; -ENODEV.
+ * Return: 1 or 0; -EAGAIN while the broker is away; -ENODEV.
  */
 int kbroker_worker_ordered(struct kbroker_worker *worker);
 
@@ -182,7 +179,7 @@ int kbroker_worker_ordered(struct kbroker_worker *worker);
  *
  * The call needs no special rights. It asks the leaders of all partitions, which can take seconds,
  * so another thread may make it while the worker is in use. KBROKER_STATE_STUCK is reported also
- * while other jobs go on, but not by a module before version 0.5 or a cluster below level 8.
+ * while other jobs go on.
  *
  * Return: an enum kbroker_state; -EINTR; -ENODEV; -ENOMEM.
  */

@@ -4,7 +4,7 @@ import errno
 import os
 
 from . import _errors, _waiting
-from ._client import TOO_OLD, directory, failure, missing
+from ._client import directory, failure, missing
 from ._library import group_name, library, number, repeat, string
 
 
@@ -27,8 +27,7 @@ def cancel(topic: str, group: str, partition: int, offset: int, *,
         errno.EBUSY: (_errors.Error, "the group is a consumer group, not a queue"),
         errno.EINVAL: (_errors.Error, "the topic has no such partition, or a name has a slash"),
         errno.ERANGE: (_errors.Error, "the topic has no such record"),
-        errno.ENOBUFS: (_errors.Error, "more jobs than share.partition.max.waiting come before it"),
-        errno.EOPNOTSUPP: TOO_OLD})
+        errno.ENOBUFS: (_errors.Error, "more jobs than share.partition.max.waiting come before it")})
 
 
 async def acancel(topic: str, group: str, partition: int, offset: int, *,

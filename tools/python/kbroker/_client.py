@@ -14,8 +14,6 @@ from ._library import library, repeat, string
 # The exception for an errno, and its text if that of the library does not fit
 Causes = Mapping[int, tuple[type[_errors.Error], str | None]]
 
-TOO_OLD = (_errors.Error,
-           "this needs kbroker 0.4.0, and in a cluster level 7 ('kbroker cluster upgrade')")
 _GONE = (_errors.TopicGone, "the topic was deleted, or the broker has stopped")
 _CAUSES: Causes = {
     errno.ENOENT: _GONE,

@@ -14,8 +14,6 @@ lazy from ._transaction import Transaction
 
 _JOIN_CAUSES: Causes = {
     errno.EXDEV: (_errors.Error, "the member and the producer belong to different brokers"),
-    errno.EOPNOTSUPP: (_errors.Error, "this needs kbroker 0.7.0, and in a cluster level 10 "
-                                      "('kbroker cluster upgrade')"),
 }
 
 

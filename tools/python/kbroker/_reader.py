@@ -149,8 +149,7 @@ class Reader[Item: Record](Client):
         return state, why.value.decode(errors="replace")
 
     def _is_idle(self, state: int) -> bool:
-        # An older module cannot tell.
-        return state in (_library.STATE_IDLE, -errno.EOPNOTSUPP, -errno.ENOTTY)
+        return state == _library.STATE_IDLE
 
     def _wind_up(self) -> None:
         """stop() has ended a loop. This runs in a thread."""

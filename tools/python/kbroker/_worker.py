@@ -9,7 +9,7 @@ import weakref
 from collections.abc import Callable
 
 from . import _errors, _library, _waiting
-from ._client import TOO_OLD, Causes, failure, warn
+from ._client import Causes, failure, warn
 from ._handle import Closed
 from ._interrupts import is_cancellation, is_interrupt
 from ._job import Job
@@ -61,7 +61,6 @@ class Worker(Reader[Job]):
                                        milliseconds("lock", lock or None), flags)
         self._open((group_name(group), config), self._action, {
             **self._causes,
-            errno.EOPNOTSUPP: (_errors.Error, "the module or the cluster's level is too old"),
             errno.EBUSY: (_errors.Error, "the group is a consumer group, not a queue")})
 
     def commit(self) -> None:
@@ -100,8 +99,7 @@ class Worker(Reader[Job]):
                 errno.EINVAL: (_errors.Error, "the topic has no such partition"),
                 errno.ERANGE: (_errors.Error, f"it has no record at offset {first} yet"),
                 errno.ENOBUFS: (_errors.Error, "more jobs than share.partition.max.waiting would wait before them"),
-                errno.EAGAIN: (_errors.Unavailable, "its leader is not ready"),
-                errno.EOPNOTSUPP: TOO_OLD})
+                errno.EAGAIN: (_errors.Unavailable, "its leader is not ready")})
         return result == 0
 
     def _store(self) -> None:
@@ -234,4 +232,4 @@ class Worker(Reader[Job]):
         if result < 0:
             lost = (_errors.JobLost, "its lock has expired, its partition has a new leader, the "
                                      "broker has stopped, or it was cancelled or revoked")
-            raise failure(result, action, {errno.ESTALE: lost, errno.ENOENT: lost, errno.EOPNOTSUPP: TOO_OLD})
+            raise failure(result, action, {errno.ESTALE: lost, errno.ENOENT: lost})
