@@ -173,13 +173,13 @@ static int kbr_tier_file_remember(struct kbr_broker *broker, const void __user *
 
 static long kbr_tier_file_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 {
-	struct kbroker_tier_report2 sent = {};
+	struct kbroker_tier_report2 sent;
 
 	if (cmd == KBROKER_TIER_IOC_HISTORY)
 		return kbr_tier_file_remember(file->private_data, (void __user *)arg);
-	if (cmd != KBROKER_TIER_IOC_REPORT && cmd != KBROKER_TIER_IOC_REPORT2)
+	if (cmd != KBROKER_TIER_IOC_REPORT2)
 		return -ENOTTY;
-	if (copy_from_user(&sent, (void __user *)arg, min_t(size_t, _IOC_SIZE(cmd), sizeof(sent))))
+	if (copy_from_user(&sent, (void __user *)arg, sizeof(sent)))
 		return -EFAULT;
 	return kbr_tier_report(file->private_data, &sent);
 }

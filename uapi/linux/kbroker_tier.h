@@ -41,7 +41,7 @@
 #define KBROKER_TIER_RECORDS	0
 /* The job asks for the first record whose timestamp is at least a given one. */
 #define KBROKER_TIER_TIME	1
-/* With this timestamp, it asks for the first record that has the largest one. 0.6.0 finds none. */
+/* With this timestamp, it asks for the first record that has the largest one. */
 #define KBROKER_TIER_NEWEST	0x7fffffffffffffffLL
 
 /**
@@ -54,7 +54,6 @@
  * @max_bytes: for records, how many bytes of batches the broker wants from @key on; 0 stands for
  *	KBROKER_TIER_CHUNK_BYTES. An answer has at least one batch. The broker also accepts a whole
  *	object
- * @reserved: the former name of @max_bytes
  * @key: the offset or the timestamp
  * @start: the log start; a search ignores the records below it
  * @end: the local start; an answer must not have records from here on
@@ -65,10 +64,7 @@ struct kbroker_tier_job {
 	__u32 partition;
 	__s32 leader_epoch;
 	__u32 kind;
-	union {
-		__u32 max_bytes;
-		__u32 reserved;
-	};
+	__u32 max_bytes;
 	__s64 key;
 	__s64 start;
 	__s64 end;
@@ -145,14 +141,6 @@ struct kbroker_tier_report {
 /* The log has never had a record. Let it begin at @end, after the records in the store. */
 #define KBROKER_TIER_ATTACH	0x1
 
-/*
- * Replace the last report of a partition. A report is valid until the leader epoch changes. The
- * call fails with ENOENT if there is no such tiered partition, with ESTALE if this broker does not
- * lead it in that epoch, with ERANGE if @end is beyond the last stable offset, with EEXIST if the
- * log of KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
- */
-#define KBROKER_TIER_IOC_REPORT	_IOW(KBROKER_IOC_MAGIC, 64, struct kbroker_tier_report)
-
 /**
  * struct kbroker_tier_report2 - a report that spares the store most searches for the newest record
  * @report: as above
@@ -163,7 +151,12 @@ struct kbroker_tier_report2 {
 	struct kbroker_tier_age newest;
 };
 
-/* As KBROKER_TIER_IOC_REPORT, which leaves @newest unknown. 0.6.0 fails with ENOTTY. */
+/*
+ * Replace the last report of a partition. A report is valid until the leader epoch changes. The
+ * call fails with ENOENT if there is no such tiered partition, with ESTALE if this broker does not
+ * lead it in that epoch, with ERANGE if @end is beyond the last stable offset, with EEXIST if the
+ * log of KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
+ */
 #define KBROKER_TIER_IOC_REPORT2	_IOW(KBROKER_IOC_MAGIC, 66, struct kbroker_tier_report2)
 
 #define KBROKER_TIER_HISTORY_MAX	32768
@@ -191,7 +184,7 @@ struct kbroker_tier_history {
 
 /*
  * Replace the history of a partition. The call fails with ENOENT, ESTALE and EINVAL as a report
- * does, with EOPNOTSUPP in a cluster below level 10, and with the errors of the disk.
+ * does, and with the errors of the disk.
  */
 #define KBROKER_TIER_IOC_HISTORY	_IOW(KBROKER_IOC_MAGIC, 65, struct kbroker_tier_history)
 

@@ -133,7 +133,8 @@ static void run_report(const void *unused)
 	report.overdue.newest_ms = report.expired.newest_ms;
 	report.lost_start = ask_number("lost_start", "0");
 	report.lost_end = ask_number("lost_end", "0");
-	outcome(ioctl(services[broker].fd ?: -1, KBROKER_TIER_IOC_REPORT, &report));
+	outcome(ioctl(services[broker].fd ?: -1, KBROKER_TIER_IOC_REPORT2,
+		      &(struct kbroker_tier_report2) { .report = report }));
 }
 
 static void run_history(const void *unused)

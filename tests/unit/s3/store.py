@@ -359,18 +359,17 @@ def digests(server):
 
     bare, both = (sha256, False), (sha256, True)
     equal("an upload has both digests", sent(lambda _: None, "put", "sum"), ("", [both]))
-    for digest in "known", "unknown":
-        equal(f"one that is read back has no MD5, and is signed over http ({digest})",
-              sent(lambda _: None, "checked", "sum", digest), ("", [bare, bare]))
+    equal("one that is read back has no MD5, and is signed over http",
+          sent(lambda _: None, "checked", "sum"), ("", [bare, bare]))
     for name, fault in (("Amazon", error(400, "InvalidRequest", "Content-MD5 is required")),
                         ("MinIO", error(400, "MissingContentMD5")),
                         ("a policy", error(403, "AccessDenied")), ("a gateway", (400, b"", {}))):
         equal(f"{name} demands MD5, which is remembered",
-              sent(without_md5(fault), "checked", "sum", "known"), ("", [bare, both, both]))
-    errors, puts = sent(without_md5("reset"), "checked", "sum", "known", max_attempts=1)
+              sent(without_md5(fault), "checked", "sum"), ("", [bare, both, both]))
+    errors, puts = sent(without_md5("reset"), "checked", "sum", max_attempts=1)
     equal("so does a server that hangs up", (errors, puts[-3:]), ("", [bare, both, both]))
     for fault, name in (error(400, "QuotaExceeded"), "EDQUOT"), (error(503, "SlowDown"), "EIO"):
-        errors, puts = sent(lambda _, fault=fault: fault, "checked", "sum", "known", max_attempts=1)
+        errors, puts = sent(lambda _, fault=fault: fault, "checked", "sum", max_attempts=1)
         equal(f"{name} is no demand for MD5", (errors.split(":")[0], puts), (name, [bare]))
 
 
@@ -378,19 +377,18 @@ def unsigned(server, pem, key):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pem, key)
     sha256 = hashlib.sha256(DATA).hexdigest()
-    for name, digest, refusal, wanted in (
-        ("over https, an upload that is read back is not hashed", "unknown", None,
+    for name, refusal, wanted in (
+        ("over https, an upload that is read back is not hashed", None,
          ["UNSIGNED-PAYLOAD"] * 2),
-        ("unless a policy demands that", "unknown", error(403, "AccessDenied"),
+        ("unless a policy demands that", error(403, "AccessDenied"),
          ["UNSIGNED-PAYLOAD", sha256, sha256]),
-        ("a known digest is signed", "known", None, [sha256] * 2),
     ):
         def fault(*_, refusal=refusal):
             return refusal if "UNSIGNED" in proxy.requests[-1].headers["x-amz-content-sha256"] \
                 else None
         with Proxy(server, fault, context) as proxy:
             done = run(*config(proxy.endpoint, ca_bundle=pem), "s3://bucket/f", "checked",
-                       "unsigned", digest, data=DATA)
+                       "unsigned", data=DATA)
             equal(name, (done.stderr, [r.headers["x-amz-content-sha256"] for r in proxy.requests[1:]
                                        if is_signed(r)]), ("", wanted))
     say((top / "data/bucket/f/unsigned").read_bytes() == DATA, "the server has those bytes")

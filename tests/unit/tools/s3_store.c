@@ -4,7 +4,7 @@
  *
  *	config			print the settings, and contact no server
  *	put KEY			from standard input
- *	checked KEY DIGEST	kb_store_put_checked() twice; DIGEST is known or unknown
+ *	checked KEY		kb_store_put_checked() twice
  *	get KEY ROOM		to standard output
  *	range KEY OFFSET LEN	the object's size on a line, and then those bytes
  *	list PREFIX
@@ -97,14 +97,12 @@ static int run_threads(int count)
 	return failed;
 }
 
-static int put_checked(const char *key, bool known, char *buf)
+static int put_checked(const char *key, char *buf)
 {
 	size_t len = fread(buf, 1, INPUT_MAX, stdin);
-	uint8_t digest[KB_DIGEST_LEN];
 
-	kb_digest(buf, len, digest);
-	return said(kb_store_put_checked(store, key, buf, len, known ? digest : NULL) ?:
-		    kb_store_put_checked(store, key, buf, len, known ? digest : NULL));
+	return said(kb_store_put_checked(store, key, buf, len) ?:
+		    kb_store_put_checked(store, key, buf, len));
 }
 
 static int get_range(const char *key, uint64_t offset, size_t len)
@@ -143,7 +141,7 @@ static int operate(int argc, char **argv, char *buf)
 	if (argc != 3)
 		return KB_USAGE;
 	if (!strcmp(argv[0], "checked"))
-		return put_checked(argv[1], !strcmp(argv[2], "known"), buf);
+		return put_checked(argv[1], buf);
 	rounds = atoi(argv[2]);
 	if (!strcmp(argv[0], "threads"))
 		return run_threads(atoi(argv[1]));

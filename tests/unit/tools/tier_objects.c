@@ -58,9 +58,20 @@ static void add_batch(struct kb_tier_object *object, int64_t base, int32_t count
 	object->end = base + count;
 }
 
-static void store(struct kb_tier_object *object)
+/* The service only reads the first format: no branch, no table, and a checksum of all bytes. */
+static void make_first_format(struct kb_tier_object *object)
+{
+	object->bytes = kb_tier_batch_bytes(object);
+	object->branch.id = 0;
+	kb_digest(original, object->bytes, object->digest);
+	kb_store_blind(folder.store, object->digest);
+}
+
+static void store(struct kb_tier_object *object, bool has_branch)
 {
 	CHECK(!kb_tier_object_describe(folder.store, original, object));
+	if (!has_branch)
+		make_first_format(object);
 	memcpy(buffer.data, original, object->bytes);
 	CHECK(!kb_tier_object_write(&folder, object, &buffer));
 }
@@ -72,12 +83,11 @@ static struct kb_tier_object make_object(bool has_branch)
 	size_t most = largest[below(4)], goal = goals[below(4)];
 	struct kb_tier_object object = { .first = 100, .end = 100 };
 
-	if (has_branch)
-		object.branch.id = KB_TIER_BRANCH_BIT | seed;
+	object.branch.id = KB_TIER_BRANCH_BIT | seed;
 	while (object.bytes < goal)
 		add_batch(&object, object.end + below(2), 1 + below(5), 100 + below(most));
 	object.end += below(2);
-	store(&object);
+	store(&object, has_branch);
 	return object;
 }
 
@@ -218,7 +228,7 @@ static struct kb_tier_object make_even(int64_t first, size_t count, size_t size)
 
 	while (count--)
 		add_batch(&object, object.end, 10, size);
-	store(&object);
+	store(&object, true);
 	return object;
 }
 

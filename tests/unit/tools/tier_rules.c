@@ -12,6 +12,7 @@
 #include "codec/batch.h"
 #include "kbroker.h"
 #include "tier/rules.h"
+#include "tier/table.h"
 
 #define OFFSETS		120
 #define OBJECTS_MAX	400
@@ -422,9 +423,10 @@ static void check_clip(const uint8_t *data, const struct kb_tier_object *object)
 /* Empty batches stand for those of a log, and the gaps between them for aborted records. */
 static void test_object(void)
 {
-	struct kb_tier_object object = { .first = below(5) }, damaged;
+	struct kb_tier_object object = { .first = below(5), .branch = { KB_TIER_BRANCH_BIT } };
+	struct kb_tier_object damaged;
 	int64_t count = below(10), next = object.first, last_batch = -1;
-	uint8_t data[11 * KB_TIER_FILLER_LEN];
+	uint8_t data[11 * KB_TIER_FILLER_LEN + KB_TIER_TABLE_MAX];
 	struct kbr_batch last;
 
 	for (; count; count--, object.bytes += KB_TIER_FILLER_LEN) {
@@ -435,6 +437,7 @@ static void test_object(void)
 	object.end = next + (object.bytes ? below(2) : 1);
 	damaged = object;
 	CHECK(!kb_tier_object_describe(&plain, data, &object));
+	object.bytes = kb_tier_batch_bytes(&object);
 	CHECK(object.last_batch == (last_batch < 0 ? object.end : last_batch));
 	last = batch_at(data + object.bytes - KB_TIER_FILLER_LEN);
 	CHECK(kbr_batch_last_offset(&last) + 1 == object.end);

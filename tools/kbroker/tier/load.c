@@ -133,8 +133,6 @@ static void warn_of_foreign(const struct comparison *c, int64_t end)
 static int choose_branch(const struct comparison *c, int64_t end, struct kb_tier_branch *branch)
 {
 	*branch = c->turn->session->branch;
-	if (!c->turn->log.keeps_history)
-		return 0;
 	if (branch->id && c->verified &&
 	    (end == c->verified || (end > c->verified && c->last.branch.id == branch->id)))
 		return 0;

@@ -175,11 +175,10 @@ int kb_tier_object_write(const struct kb_tier_folder *folder, const struct kb_ti
 			 struct kb_buffer *buffer)
 {
 	struct kb_store *store = folder->store;
-	bool is_sha256 = !object->branch.id && !kb_store_encrypts(store);
 	uint8_t *copy = buffer->data + object->bytes;
 	char key[KB_TIER_KEY_SIZE];
 	int err = kb_store_put_checked(store, kb_tier_object_key(folder, object, key), buffer->data,
-				       object->bytes, is_sha256 ? object->digest : NULL);
+				       object->bytes);
 
 	if (err)
 		return err;
@@ -255,7 +254,7 @@ int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 		object->last_batch = batch.base_offset;
 		next = kbr_batch_last_offset(&batch) + 1;
 		last = data + at;
-		if (object->branch.id && kb_tier_table_add(&table, &batch, last))
+		if (kb_tier_table_add(&table, &batch, last))
 			kb_breathe();
 	}
 	memset(object->fingerprint, 0, sizeof(object->fingerprint));
@@ -267,11 +266,8 @@ int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 		if (decode(&batch, data, at, object->bytes))
 			kb_tier_table_add(&table, &batch, data + at);
 	}
-	at = 0;
-	if (object->branch.id) {
-		at = object->bytes;
-		object->bytes += kb_tier_table_encode(&table, data + at);
-	}
+	at = object->bytes;
+	object->bytes += kb_tier_table_encode(&table, data + at);
 	checksum(store, data + at, object->bytes - at, object->digest);
 	return 0;
 }

@@ -70,8 +70,6 @@ int kb_turn_remember(struct kb_turn *turn, int64_t end)
 {
 	struct kb_tier_history next;
 
-	if (!turn->log.keeps_history)
-		return 0;
 	kb_tier_index_history(&turn->session->index, turn->log.start, end, &next);
 	return replace(turn, &next, end);
 }
@@ -81,7 +79,7 @@ int kb_turn_remember_branch(struct kb_turn *turn)
 	const struct kb_session *s = turn->session;
 	struct kb_tier_history next;
 
-	if (!s->branch.id || s->index.history_end == INT64_MAX)
+	if (s->index.history_end == INT64_MAX)
 		return 0;
 	assert(s->branch.first <= s->index.history_end);
 	kb_tier_index_history(&s->index, turn->log.start, s->index.history_end, &next);

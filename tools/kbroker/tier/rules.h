@@ -42,7 +42,6 @@ struct kb_tier_rules {
  * @lag_bytes: the estimated size of the records above the remote end
  * @start_unknown: the broker has lost the log start
  * @has_report: the broker knows the result of a comparison, or of a failed one
- * @keeps_history: the log can have a history; only kb_survey_log() finds that out
  */
 struct kb_tier_log {
 	int64_t asked_ns;
@@ -56,7 +55,6 @@ struct kb_tier_log {
 	uint64_t lag_bytes;
 	bool start_unknown;
 	bool has_report;
-	bool keeps_history;
 };
 
 /** kb_tier_rules_of() - the rules for the effective configs of a topic */

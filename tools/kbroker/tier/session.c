@@ -97,8 +97,7 @@ static int send_report(struct kb_session *s, const struct kbroker_tier_report *r
 {
 	struct kbroker_tier_report2 full = { *report, find_newest(s) };
 
-	if (ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT2, &full) &&
-	    (errno != ENOTTY || ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT, report)))
+	if (ioctl(s->service->fd, KBROKER_TIER_IOC_REPORT2, &full))
 		return -errno;
 	s->report = *report;
 	s->reported_ns = kb_mono_ns();

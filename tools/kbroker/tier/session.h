@@ -37,7 +37,7 @@ enum kb_session_work {
  * @doubts: counts how often the result of a comparison has become void
  * @term: the ownership at that time, as from kb_tier_service_term(); 0 also in a conflict
  * @writer: for the keys that it writes
- * @branch: for the objects that it writes; without an id, they have the first format
+ * @branch: for the objects that it writes
  * @used_generation: the last generation in which it has tried to write, or 0
  * @first_generation: the generation after its first load
  * @end: the remote end

@@ -257,7 +257,6 @@ static void take_log(const struct kb_nl_msg *msg, void *arg)
 		.bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_BYTES]),
 		.lag_bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_REMOTE_LAG_BYTES]),
 		.start_unknown = attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN],
-		.keeps_history = attrs[KBROKER_A_PARTITION_REMOTE_HISTORY],
 		.has_report = state != KBROKER_REMOTE_STATE_NO_SERVICE &&
 			      state != KBROKER_REMOTE_STATE_LOADING,
 	};

@@ -120,8 +120,7 @@ static int take_turn(struct kb_turn *turn)
 	if (ret)
 		return ret;
 	pthread_mutex_lock(&s->lock);
-	/* A session gets a branch as soon as its cluster has the level for that. */
-	turn->is_load = s->reload || (turn->log.keeps_history && !s->branch.id);
+	turn->is_load = s->reload;
 	may_change = kb_session_may_change(s) && !turn->log.start_unknown;
 	upload = wants_upload(s, kb_mono_ms());
 	turn->deletes = wants_deletion(s, kb_mono_ms()) ||

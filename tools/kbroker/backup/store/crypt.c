@@ -220,7 +220,7 @@ static int put_sealed(struct crypt_store *s, const char *key, const void *data, 
 	int err;
 
 	seal(s, key, data, len, sealed);
-	err = checked ? kb_store_put_checked(s->inner, key, sealed, size, NULL) :
+	err = checked ? kb_store_put_checked(s->inner, key, sealed, size) :
 	      s->inner->ops->put(s->inner, key, sealed, size);
 	give_back(s, key, size, sealed);
 	return err;
@@ -240,10 +240,8 @@ static int crypt_put(struct kb_store *store, const char *key, const void *data, 
 	return put((struct crypt_store *)store, key, data, len, false);
 }
 
-static int crypt_put_checked(struct kb_store *store, const char *key, const void *data, size_t len,
-			     const uint8_t *sha256)
+static int crypt_put_checked(struct kb_store *store, const char *key, const void *data, size_t len)
 {
-	(void)sha256;
 	return put((struct crypt_store *)store, key, data, len, true);
 }
 

@@ -398,44 +398,33 @@ static int call_object(struct call *c, struct kb_store *store, const char *key)
 	return ret;
 }
 
-static int put_digested(struct kb_store *store, const char *key, const void *data, size_t len,
-			const uint8_t *sha256)
+static int s3_put(struct kb_store *store, const char *key, const void *data, size_t len)
 {
 	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
 
-	if (sha256)
-		kb_hex_print(sha256, KB_DIGEST_LEN, c.request.sha256);
 	/* Not each server checks SHA-256. */
 	add_md5(&c.request);
 	return call_object(&c, store, key);
-}
-
-static int s3_put(struct kb_store *store, const char *key, const void *data, size_t len)
-{
-	return put_digested(store, key, data, len, NULL);
 }
 
 /*
  * A bucket with Object Lock demands MD5, and a policy can demand a signed body. Servers word these
  * refusals differently, and some hang up on the body, so the test is whether the digests help.
  */
-static int s3_put_checked(struct kb_store *store, const char *key, const void *data, size_t len,
-			  const uint8_t *sha256)
+static int s3_put_checked(struct kb_store *store, const char *key, const void *data, size_t len)
 {
 	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
 	struct s3 *s3 = (struct s3 *)store;
 	int ret;
 
 	if (kb_mono_ms() < s3->digests_ms)
-		return put_digested(store, key, data, len, sha256);
-	if (sha256)
-		kb_hex_print(sha256, KB_DIGEST_LEN, c.request.sha256);
-	else if (!strncasecmp(s3->conf.url, "https:", 6))
+		return s3_put(store, key, data, len);
+	if (!strncasecmp(s3->conf.url, "https:", 6))
 		strcpy(c.request.sha256, "UNSIGNED-PAYLOAD");
 	ret = call_object(&c, store, key);
 	if (ret != -ECONNRESET && (c.attempts || (ret != -EIO && ret != -EACCES && ret != -EPROTO)))
 		return ret;
-	ret = put_digested(store, key, data, len, sha256);
+	ret = s3_put(store, key, data, len);
 	if (!ret)
 		s3->digests_ms = kb_mono_ms() + DIGESTS_MS;
 	return ret;

@@ -82,8 +82,7 @@ struct kb_store_ops {
 	int (*copy)(struct kb_store *store, const char *from, const char *to);
 	int (*get_range)(struct kb_store *store, const char *key, uint64_t offset, size_t len,
 			 void *buf, uint64_t *size);
-	int (*put_checked)(struct kb_store *store, const char *key, const void *data, size_t len,
-			   const uint8_t *sha256);
+	int (*put_checked)(struct kb_store *store, const char *key, const void *data, size_t len);
 };
 
 /**
@@ -121,15 +120,14 @@ static inline void kb_store_blind(const struct kb_store *store, uint8_t *digest)
 
 /**
  * kb_store_put_checked() - write an object that the caller will read back and compare
- * @sha256: the SHA-256 of exactly these bytes if the caller has it, else NULL
  *
  * The store leaves out the checksums that would only protect the bytes on their way.
  */
 static inline int kb_store_put_checked(struct kb_store *store, const char *key, const void *data,
-				       size_t len, const uint8_t *sha256)
+				       size_t len)
 {
 	if (store->ops->put_checked)
-		return store->ops->put_checked(store, key, data, len, sha256);
+		return store->ops->put_checked(store, key, data, len);
 	return store->ops->put(store, key, data, len);
 }
 
