@@ -18,6 +18,7 @@
 
 #include "cli/cmd_help.h"
 #include "cli/served.h"
+#include "host/module.h"
 #include "kbroker.h"
 
 struct kb_state kb = { .trim = kb_served_trim };
@@ -180,6 +181,26 @@ static char *via_words(const char *program)
 	return kb_asprintf("%s%s%s", program, port ? " --port " : "", port ?: "");
 }
 
+/* All other commands can rely on the loaded module's features. */
+static bool takes_any_module(const struct kb_object *obj, const struct kb_cmd *cmd)
+{
+	static const struct {
+		const char *object;
+		const char *commands;	/* NULL: all */
+	} table[] = {
+		/* These lead from an old module to the installed one; see kb_modprobe(), too. */
+		{ "upgrade" }, { "version" }, { "module" },
+		{ "broker", "list|stop|start" }, { "cluster", "stop|start" },
+		/* These do not use it. */
+		{ "help" }, { "completion" }, { "serve" }, { "log" }, { "repair" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
+		if (!strcmp(table[i].object, obj->name))
+			return !table[i].commands || kb_choice(table[i].commands, cmd->name);
+	return false;
+}
+
 static int run_command(int argc, char **argv)
 {
 	/* As with "logs", the options that choose the broker may follow "report". */
@@ -218,6 +239,7 @@ static int run_command(int argc, char **argv)
 		ret = kb_serve_inside(inside, n, words);
 	else
 		ret = kb_served_check() ?: (kb.netns ? enter_netns(kb.netns) : KB_OK) ?:
+		      (takes_any_module(kb.object, kb.cmd) ? KB_OK : kb_module_check()) ?:
 		      kb.cmd->run(n, words);
 out:
 	free(words);

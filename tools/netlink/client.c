@@ -380,7 +380,10 @@ int kb_nl_be_present(struct kb_nl *nl, const char *group)
 	nla_put_string(msg, KBROKER_A_DAEMON_GROUP, group);
 	err = kb_nl_exchange(nl, msg, NULL, NULL);
 	nlmsg_free(msg);
-	/* Modules before 0.5.0 lack the command. */
+	/*
+	 * Modules before 0.5.0 lack the command. If "kbroker upgrade" cannot unload one, it starts
+	 * the broker again, whose TLS listeners then need the installed kbroker-tlsd.
+	 */
 	if (err && err != -EOPNOTSUPP)
 		return err;
 	if (setsockopt(kb_nl_fd(nl), SOL_NETLINK, NETLINK_NO_ENOBUFS, &on, sizeof(on)))

@@ -121,6 +121,21 @@ touch "$T_TMP/upgraded"
 check "which goes on" wait $producer
 check "with the new module" last_is after
 
+# The mount disappears with the module.
+look_old()
+{
+	echo 0.1.0 >"$T_TMP/version"
+	mount --bind "$T_TMP/version" /sys/module/kbroker/version || bail "cannot fake the version"
+}
+new_build
+look_old
+check "a module before 0.7.0 is replaced, too" kbroker upgrade
+check "so that all commands work" kbroker topic list
+look_old
+check "a broker of such a module stops" kbroker broker stop
+check "its next start replaces the module" kbroker broker start --dir "$T_DIR"
+check_equal "and has the records" "$(kbroker consume t --exit | tail -n 1)" after
+
 new_build
 check "the broker stops" kbroker broker stop
 check "without a broker" kbroker upgrade

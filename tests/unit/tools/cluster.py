@@ -98,8 +98,9 @@ def lost(at, last, isr, elr=()):
 
 
 DONE = message(ANSWER, u32(A_ERROR, 0))
+HEALTH = message(K.HEALTH, attr(K.A_THOROUGH, b"\1"))
 STATE = message(
-    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 6)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
+    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
     broker(3, "192.0.2.3", stopping=1),
     nest(A_PARTITION, nest(A_REPLICA, text(REPLICA_TOPIC, "orders"), u32(REPLICA_PARTITION, 4),
                            ids(REPLICA_REPLICAS, 1, 2, 3), ids(REPLICA_ISR, 1, 2)), ids(A_TARGET, 2, 3)),
@@ -189,18 +190,19 @@ def exchange(name, answers, argv, status=0, says="", asked=None):
 
 def status():
     ask = message(STATUS)
-    done, _ = exchange("status asks for the state", [STATE, STATE, DONE], ["cluster", "status"],
-                       asked=[ask, message(STATUS, attr(K.A_LISTENERS, b"")), message(K.PROGRESS)])
+    done, _ = exchange("status asks for the state", [STATE, DONE, STATE, DONE], ["cluster", "status"],
+                       asked=[ask, HEALTH, message(STATUS, attr(K.A_LISTENERS, b"")),
+                              message(K.PROGRESS)])
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
                  "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "orders\t4\t2,3\t1,2,3\t1,2",
-                 "cluster level 6: when all nodes have this version of kbroker, run 'kbroker cluster upgrade'"):
+                 "cluster level 10"):
         say(line in lines, f"a line {' '.join(line.split())}", *lines)
-    done, _ = exchange("status --json", [STATE, STATE, DONE], ["cluster", "status", "--json"])
+    done, _ = exchange("status --json", [STATE, DONE, STATE, DONE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     say([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
-        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and
+        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 10 and
         state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
         "tells the same", done.stdout)
     done, _ = exchange("lost logs", [losses(lost(1, 1, [1], [2]), lost(2, 0, [1]), lost(3, 0, [1, 3]))], ["cluster", "status"],
@@ -286,8 +288,8 @@ def partitions():
 # --- nodes ---------------------------------------------------------------------
 
 def nodes():
-    """With a controller of version 0.2.0, which cannot drain a node"""
-    ask, progress, old = message(STATUS), message(K.PROGRESS), refusal(EPROTO, "the kind is not known")
+    """During a recovery, when the controller cannot drain a node or judge the cluster"""
+    ask, progress, busy = message(STATUS), message(K.PROGRESS), refusal(EBUSY, "it is recovering")
 
     def known(*brokers, daemons=(3, 7)):
         return message(ANSWER, u32(A_ERROR, 0), *brokers, *(daemon(number, f"192.0.2.{number}:9094") for number in daemons))
@@ -296,21 +298,28 @@ def nodes():
     leave = message(LEAVE, nest(A_DAEMON, u32(1, 7)))
     both = broker(3, "192.0.2.3"), broker(7, "192.0.2.7", fenced=1)
     seven = ["cluster", "leave", "--id", "7"]
-    exchange("remove a node", [old, known(*both), DONE, DONE], seven, asked=[progress, ask, remove, leave])
-    exchange("that has replicas", [old, known(*both), refusal(EBUSY, "broker 7 has replicas of 3 partitions")],
-             seven, 1, "broker 7 has replicas of 3 partitions", [progress, ask, remove])
-    exchange("a dry run removes nothing", [old, known(*both), old], [*seven, "--dry-run"], 1, "kbroker cluster upgrade")
-    exchange("a broker without a daemon", [old, known(*both, daemons=[3]), DONE], seven, asked=[progress, ask, remove])
-    exchange("a witness", [old, known(both[0]), DONE], seven, asked=[progress, ask, leave])
-    exchange("stays in a dry run", [old, known(both[0])], [*seven, "--dry-run"], 0, "no broker", [progress, ask])
-    exchange("one that there is not", [old, known(daemons=[3]), refusal(ENOENT, "no daemon 7")], seven, 1, "no daemon 7")
+    look = [progress, ask, HEALTH]
+    exchange("remove a node", [busy, known(*both), busy, DONE, DONE], seven,
+             asked=[*look, remove, leave])
+    exchange("that has replicas",
+             [busy, known(*both), busy, refusal(EBUSY, "broker 7 has replicas of 3 partitions")],
+             seven, 1, "broker 7 has replicas of 3 partitions", [*look, remove])
+    exchange("a dry run removes nothing", [busy, known(*both), busy, busy], [*seven, "--dry-run"],
+             1, "it is recovering")
+    exchange("a broker without a daemon", [busy, known(*both, daemons=[3]), DONE], seven,
+             asked=[progress, ask, remove])
+    exchange("a witness", [busy, known(both[0]), busy, DONE], seven, asked=[*look, leave])
+    exchange("stays in a dry run", [busy, known(both[0]), busy], [*seven, "--dry-run"], 0,
+             "no broker", look)
+    exchange("one that there is not", [busy, known(daemons=[3]), refusal(ENOENT, "no daemon 7")],
+             seven, 1, "no daemon 7")
     exchange("without a controller", [refusal(ENOTCONN, "there is no controller")], seven, 1,
              "cannot remove a node from the cluster: there is no controller", [progress])
     remove = message(REMOVE, nest(A_PEER, u32(PEER_ID, 3)))
     leave = message(LEAVE, nest(A_DAEMON, u32(1, 3)))
     alive, fenced = known(broker(3, "192.0.2.3")), known(broker(3, "192.0.2.3", fenced=1))
-    exchange("leave, once the session is over", [old, alive, alive, fenced, DONE, DONE], ["cluster", "leave"],
-             asked=[progress, ask, ask, ask, remove, leave])
+    exchange("leave, once the session is over", [busy, alive, alive, fenced, busy, DONE, DONE],
+             ["cluster", "leave"], asked=[progress, ask, ask, ask, HEALTH, remove, leave])
 
 
 # --- levels --------------------------------------------------------------------
@@ -324,6 +333,11 @@ def levels():
              "upgrade it first")
     exchange("which says nothing of a level", [message(ANSWER, u32(A_ERROR, 0))], ["cluster", "status"],
              says="cluster level 0: when all nodes")
+    low = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 9)),
+                  daemon(3, "192.0.2.3:9094", leader=1))
+    done, _ = exchange("a cluster below level 10 fails the check", [low],
+                       ["cluster", "status", "--check"], 1, "below level 10", [message(STATUS)])
+    say("3\t192.0.2.3:9094\tcontroller" in done.stdout, "and its daemons are shown", done.stdout)
 
 
 # --- the directory -------------------------------------------------------------

@@ -46,6 +46,7 @@ EVEN = goal(K.TO_REBALANCE)
 MOVE = move(4, [3], ids(K.MOVE_FROM, 1), u64(K.MOVE_BYTES, 30 * MIB))
 PLAN = outlook(1, node(1, 2, 1), node(3, 0, 1), MOVE)
 SET, BUSY, IDLE = DONE + u64(K.A_INDEX, 50), PLAN + EVEN, outlook(0, cancelled=40)
+UNJUDGED = refusal(errno.EBUSY, "no report")
 
 
 def plans():
@@ -84,7 +85,8 @@ def waits():
     exchange("nor is an end that leaves the brokers uneven", [PLAN, SET, IDLE, IDLE + text(K.A_MESSAGE, "no room")], REBALANCE, 1,
              "before the brokers were balanced: no room")
     exchange("--no-wait says how to cancel", [PLAN, SET], [*REBALANCE, "--no-wait"], says="rebalance --cancel")
-    exchange("a node that is still there has not left", [PLAN, STATE, PLAN, SET, PLAN], ["cluster", "leave", "--id", "1"], 1, "cancelled")
+    exchange("a node that is still there has not left", [PLAN, STATE, UNJUDGED, PLAN, SET, PLAN],
+             ["cluster", "leave", "--id", "1"], 1, "cancelled")
     for name, options, other, stays in (("loses its files", (), 1, False), ("but not in a dry run", ("--dry-run",), 1, True),
                                         ("and does not remove a new node with its id", (), 3, True)):
         fake = Daemon(IDLE, DONE + daemon(other, "192.0.2.9:9094"))
@@ -94,7 +96,8 @@ def waits():
     exchange("a cluster whose new node waits for its share is not idle", [outlook(0, node(2, 0, 0, u32(K.NODE_FLAGS, 8)))],
              [*REBALANCE, "--status", "--json"], says='"moving"')
     silent = outlook(0, node(2, 0, 0, u64(K.NODE_SILENT, 1200000)))
-    exchange("status says what to do about a silent node", [STATE, STATE, silent], ["cluster", "status"],
+    exchange("status says what to do about a silent node", [STATE, DONE, STATE, silent],
+             ["cluster", "status"],
              says="unreachable for 20 min and has no replicas; start it, or if it is permanently lost, run 'kbroker cluster leave --id 2'")
 
 

@@ -162,11 +162,7 @@ void kb_part_fail(struct kb_follow_part *part, int err)
 
 	kb_part_close(part, false);
 	part->failing_ms = part->failing_ms ?: now;
-	if (err == -ENOTTY)
-		kb_part_trouble(part,
-				"the loaded module does not support mirrors; "
-				"run 'kbroker upgrade'");
-	else if (!may_pass || now - part->failing_ms > KB_FOLLOW_PATIENCE_MS)
+	if (!may_pass || now - part->failing_ms > KB_FOLLOW_PATIENCE_MS)
 		kb_part_trouble(part, "the local partition has failed: %s%s%s", kb_errno_cause(err),
 				kb_errno_hint(err) ? "; " : "", kb_errno_hint(err) ?: "");
 }

@@ -42,7 +42,6 @@ struct node {
 
 static struct node *nodes;
 static size_t node_count;
-static uint64_t level;
 
 #define for_each_node(at)	for (struct node *(at) = nodes; (at) < nodes + node_count; (at)++)
 
@@ -113,8 +112,6 @@ static int read_nodes(void)
 
 		node->was_leaving = kb_goal_listed(&goal, &outlook);
 	}
-	if (ret == KB_OK)
-		level = kbd_u64(&status.answer.msg.attr[KBD_A_EPOCH]);
 	kb_outlook_free(&status);
 	kb_outlook_free(&outlook);
 	return ret;
@@ -171,7 +168,7 @@ static int check_majority(void)
 		const struct node *down = NULL;
 		size_t all = 0, up = 0;
 
-		if (!kb_health_try_at(level, &health))
+		if (!kb_health_try(&health))
 			return kb_fail(EIO, NULL, FAILURE ": the controller reports no health");
 		for_each_node(node) {
 			if (!stays(node) || !node->has_daemon)
@@ -222,7 +219,7 @@ static int set_goals(void)
 
 		if (!needs_goal(node) || kb_goal_set(&goal, NULL) == KB_OK)
 			continue;
-		/* A topic is new, or an older controller has checked only one node. */
+		/* A topic may have been created since the plan. */
 		while (node-- > nodes) {
 			goal = goal_of(node);
 			goal.off = true;

@@ -122,17 +122,13 @@ static void choose_node(struct ks_frame *request)
 	ks_word(request, "--broker=" KB_BROKER_DEFAULT "%d", node);
 }
 
-/* A broker of version 0.6.0 or earlier, which may still run after an upgrade, creates a file "-". */
 static void read_inside(void)
 {
 	struct ks_frame request = { KS_EXEC };
 	bool failed;
 
 	ks_word(&request, "/run");
-	ks_word(&request, "sh");
-	ks_word(&request, "-c");
-	ks_word(&request, "kbroker \"$@\" - && if [ -e ./- ]; then cat ./- && rm ./-; fi");
-	ks_word(&request, "sh");
+	ks_word(&request, "kbroker");
 	if (kb.netns)
 		ks_word(&request, "--netns=%s", kb.netns);
 	if (kb.broker)
@@ -140,6 +136,7 @@ static void read_inside(void)
 	else if (!kb.netns)
 		choose_node(&request);
 	ks_word(&request, "report");
+	ks_word(&request, "-");
 	parts.inside = ask(&request, "its topics and clients", SILENCE_MS, &failed);
 	if (failed)
 		kb_warn_hint("send it anyway; it has the log and the host's state",

@@ -46,7 +46,7 @@ int kb_pipe_run(const struct kb_load *load, struct kb_run *run)
 		return KB_REFUSED;
 	path = kb_asprintf("%s/0.pipe", dev.dir);
 	fd = open(path, O_WRONLY | O_CLOEXEC);
-	err = fd < 0 && errno != ENOENT ? errno : 0;
+	err = fd < 0 ? errno : 0;
 	if (fd >= 0) {
 		err = run_pass(fd, load, load->lead_in_ms, load->max_bytes / KB_LEAD_IN_PARTS, run);
 		before = run->records;

@@ -7,7 +7,7 @@
 
 /**
  * kb_pipe_run() - run a load whose topic exists; the time includes the wait for the last line
- * @run: result; it has no records if the module is too old for that name
+ * @run: result
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */

@@ -17,7 +17,7 @@ enum kb_report_path { KB_REPORT_DISK, KB_REPORT_DEVICES, KB_REPORT_LISTENER, KB_
  * @way: how the disk is written
  * @load: the load on the other paths
  * @failed: a run has failed, so it gets no further one
- * @rounds: its figures; none if the module or the file system lacks the feature
+ * @rounds: its figures; none if the file system lacks the feature
  */
 struct kb_report_row {
 	enum kb_report_path path;

@@ -52,19 +52,11 @@ static bool is_bad_number(const char *name, const char *value)
 	       number > (period ? INT64_MAX : INT32_MAX);
 }
 
-/* "kbroker serve" brings its own module. */
-static bool module_is_old(void)
-{
-	return kb_opt_known("no-mount") && kb_oauth_module_is_old();
-}
-
 /** kb_file_token_flaw() - why the file's value of the config @name is of no use; NULL if it is */
 const char *kb_file_token_flaw(const struct kb_server_file *file, const char *name)
 {
 	const struct kb_property *first = next_for(file, name, NULL), *other = first;
 
-	if (module_is_old())
-		return "the loaded module is too old; 'kbroker upgrade' replaces it";
 	while ((other = next_for(file, name, other)))
 		if (strcmp(first->value, other->value))
 			return "another line has a different value, but all listeners share one";
@@ -107,8 +99,6 @@ static const char *find_needs(struct kb_server_file *file)
 {
 	const char *name;
 
-	if (module_is_old())
-		return "a newer module, which 'kbroker upgrade' loads";
 	for (size_t i = 0; i < file->props.count; i++) {
 		if (is_own_validator(&file->props.list[i]))
 			return "a file without a custom validator class, which cannot run here";

@@ -6,39 +6,13 @@
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "broker/modprobe.h"
 #include "kbroker.h"
-
-bool kb_module_loaded(void)
-{
-	return access("/sys/module/kbroker", F_OK) == 0;
-}
-
-/**
- * kb_module_value() - the first line of a file in /sys/module/kbroker
- * @name: its name
- * @buf: result, "" if it can't be read
- * @size: its size
- */
-void kb_module_value(const char *name, char *buf, size_t size)
-{
-	char path[128];
-	FILE *file;
-
-	buf[0] = '\0';
-	snprintf(path, sizeof(path), "/sys/module/kbroker/%s", name);
-	file = fopen(path, "re");
-	if (!file)
-		return;
-	if (!fgets(buf, (int)size, file))
-		buf[0] = '\0';
-	buf[strcspn(buf, "\n")] = '\0';
-	fclose(file);
-}
 
 #define SECURE_BOOT	"/sys/firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
 
@@ -133,23 +107,30 @@ int kb_module_installed(char *source, size_t size)
 	return first_line("modinfo -F srcversion kbroker", source, size) ? KB_OK : refuse_module();
 }
 
+/* While another module is loaded, the kernel checks signature and version before it says EEXIST. */
+static bool is_replaceable(void)
+{
+	char line[512];
+
+	first_line("LC_ALL=C insmod \"$(modinfo -n kbroker)\" 2>&1", line, sizeof(line));
+	return strstr(line, "File exists");
+}
+
 /**
  * kb_module_accepted() - would the kernel load the installed module?
- *
- * While another one is loaded, it checks signature and version before it says EEXIST.
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
 int kb_module_accepted(void)
 {
-	char line[512];
-
-	first_line("LC_ALL=C insmod \"$(modinfo -n kbroker)\" 2>&1", line, sizeof(line));
-	return strstr(line, "File exists") ? KB_OK : refuse_module();
+	return is_replaceable() ? KB_OK : refuse_module();
 }
 
 /**
  * kb_modprobe() - load the module
+ *
+ * A stopped broker leaves its module loaded. So that it can start after an installation, this
+ * replaces a module that is too old, provided that nothing uses it.
  *
  * Return: KB_OK or KB_REFUSED (reported, here or by modprobe).
  */
@@ -162,8 +143,10 @@ int kb_modprobe(void)
 	pid_t pid;
 	size_t i;
 
+	if (kb_module_is_old() && is_replaceable())
+		syscall(SYS_delete_module, "kbroker", O_NONBLOCK);
 	if (kb_module_loaded())
-		return KB_OK;
+		return kb_module_check();
 	for (i = 0; i < ARRAY_SIZE(paths) && err; i++)
 		err = posix_spawn(&pid, paths[i], NULL, NULL, argv, environ);
 	if (err)
@@ -171,7 +154,9 @@ int kb_modprobe(void)
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	if (WIFEXITED(status) && !WEXITSTATUS(status))
-		return KB_OK;
+		return !kb_module_is_old() ? KB_OK :
+		       kb_fail(ENOPKG, "install version " KB_VERSION " for the running kernel",
+			       "the installed module is older than " KB_MODULE_OLDEST);
 	if (geteuid())
 		return kb_fail(0, "run this as root", "cannot load the kbroker module");
 	return refuse_module();

@@ -19,25 +19,6 @@ int kb_pause_opt(int64_t *ms)
 	return kb_arg_span("--return-within", kb_opt_get("return-within"), 1, PAUSE_MS_MAX, ms);
 }
 
-/* No broker has this name, so the request fails in any case; an older module cannot parse it. */
-bool kb_pause_is_known(struct kb_nl *nl)
-{
-	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_DEL, 0);
-	uint32_t op;
-
-	kb_put_text(msg, KBROKER_A_BROKER_NAME, "/");
-	kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, KB_PAUSE_MS);
-	return kb_nl_call(nl, msg, kb_op_take_id, &op) != -EINVAL;
-}
-
-bool kb_pause_put(struct kb_nl *nl, struct nl_msg *msg, int64_t ms)
-{
-	if (!kb_pause_is_known(nl))
-		return false;
-	kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, (uint32_t)ms);
-	return true;
-}
-
 int kb_pause_note(const struct kb_restart *restart)
 {
 	const char *name = kb_pause_path() + sizeof(KB_PAUSE_DIR);

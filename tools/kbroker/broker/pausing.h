@@ -15,10 +15,6 @@
 
 /** kb_pause_opt() - read --return-within into @ms, if it is given; KB_OK or KB_USAGE (reported) */
 int kb_pause_opt(int64_t *ms);
-/** kb_pause_is_known() - whether the loaded module can pause */
-bool kb_pause_is_known(struct kb_nl *nl);
-/** kb_pause_put() - make the stop request @msg a pause of @ms, if the module can pause */
-bool kb_pause_put(struct kb_nl *nl, struct nl_msg *msg, int64_t ms);
 
 /** kb_pause_note() - write the note of this network namespace; KB_OK or KB_REFUSED (reported) */
 int kb_pause_note(const struct kb_restart *restart);

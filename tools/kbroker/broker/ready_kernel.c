@@ -56,8 +56,6 @@ static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 	struct answer *answer = arg;
 
 	answer->found = true;
-	if (!msg->attrs[KBROKER_A_CLUSTER_READINESS])
-		return;
 	json_decref(answer->report);
 	answer->report = kb_ready_report(word, explain(msg, readiness));
 	answer->is_catching_up = readiness == KBROKER_READINESS_CATCHING_UP &&
@@ -162,9 +160,6 @@ static json_t *ask_broker(struct kb_nl *nl, bool detailed)
 		kb_nl_refused(nl, err, NULL, "cannot read the broker's readiness");
 	else if (!answer.found)
 		return report_stopped("it is not running");
-	else if (!answer.report)
-		kb_fail(EOPNOTSUPP, "'kbroker upgrade' loads the installed one",
-			"the loaded module is too old to report its readiness");
 	else if (detailed && answer.is_catching_up)
 		add_partitions(nl, &answer);
 	if (json_object_get(answer.report, "node"))

@@ -190,7 +190,9 @@ int kb_service_stop(int (*stop)(int64_t return_ms), int64_t return_ms)
 	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
 	int ret;
 
-	if (unit == KB_UNIT_CALLER && !return_ms && kb_unit_restarts(KB_BROKER_UNIT))
+	/* Waiting devices would keep the start from replacing an old module. */
+	if (unit == KB_UNIT_CALLER && !return_ms && kb_unit_restarts(KB_BROKER_UNIT) &&
+	    !kb_module_is_old())
 		return_ms = KB_PAUSE_MS;
 	if (unit == KB_UNIT_CALLER)
 		return needs_stop() || !kb_command_is_plain() ? stop(return_ms) : KB_OK;

@@ -278,19 +278,6 @@ static int print_start(void)
 	return kb_out_check();
 }
 
-/* false: none has a name */
-static bool drop_names(struct kb_listeners *listeners)
-{
-	bool named = false;
-	size_t i;
-
-	for (i = 0; i < listeners->count; i++) {
-		named |= listeners->list[i].name[0] != '\0';
-		listeners->list[i].name[0] = '\0';
-	}
-	return named;
-}
-
 /* Returns as kb_nl_call(). @kept: a former broker whose listeners are opened, too, or NULL. */
 static int request_start(struct kb_nl *nl, const char *dir, int64_t id,
 			 struct kb_listeners *listeners, const struct kb_restart *kept,
@@ -299,7 +286,6 @@ static int request_start(struct kb_nl *nl, const char *dir, int64_t id,
 	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_NEW, 0);
 	struct nlattr *nest;
 	size_t i;
-	int ret;
 
 	kb_put_text(msg, KBROKER_A_BROKER_NAME, start_name());
 	kb_put_text(msg, KBROKER_A_BROKER_DIR, dir);
@@ -314,11 +300,7 @@ static int request_start(struct kb_nl *nl, const char *dir, int64_t id,
 	}
 	if (kept)
 		kb_restart_put_listeners(kept, msg);
-	ret = kb_nl_call(nl, msg, kb_op_take_id, op);
-	/* An older module knows no names, and has no use for them. */
-	if (ret == -EINVAL && strstr(nl->message, "Unknown attribute") && drop_names(listeners))
-		return request_start(nl, dir, id, listeners, kept, op);
-	return ret;
+	return kb_nl_call(nl, msg, kb_op_take_id, op);
 }
 
 /* Does a restart keep the listeners that the broker had? */

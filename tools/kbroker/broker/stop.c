@@ -11,6 +11,7 @@
 #include "broker/pausing.h"
 #include "broker/service.h"
 #include "broker/stop.h"
+#include "host/module.h"
 #include "host/mounts.h"
 #include "kernel/objects.h"
 
@@ -68,8 +69,8 @@ static int request_stop(struct kb_nl *nl, const struct kb_stop *how, bool begun)
 		nla_put_flag(msg, KBROKER_A_BROKER_NOW);
 	if (how->crash)
 		nla_put_flag(msg, KBROKER_A_BROKER_CRASH);
-	if (how->return_ms && !kb_pause_put(nl, msg, how->return_ms))
-		kb_remark("the loaded module is too old for a pause: readers get an end of file");
+	if (how->return_ms)
+		kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, (uint32_t)how->return_ms);
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
 	if (!err)
 		return finish_stop(nl, op, how, dir);
@@ -196,6 +197,6 @@ int kb_broker_stop(int argc, char **argv)
 	(void)argv;
 	if (kb_opt_has("all") && kb.broker)
 		return kb_usage("--all and --broker cannot be used together");
-	return kb_pause_opt(&return_ms) ?:
+	return kb_pause_opt(&return_ms) ?: (return_ms ? kb_module_check() : KB_OK) ?:
 	       kb_service_stop(kb_opt_has("all") ? stop_all : stop_one, return_ms);
 }

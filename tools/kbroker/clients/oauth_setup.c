@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "clients/oauth_setup.h"
 #include "kbroker.h"
@@ -43,22 +42,6 @@ static char *of_broker(void *nl, const char *name)
 	return kb_config_value(nl, NULL, name);
 }
 
-bool kb_oauth_module_is_old(void)
-{
-	struct nl_msg *msg;
-	struct kb_nl nl;
-	int err;
-
-	if (access("/sys/module/kbroker", F_OK) || kb_nl_connect(&nl))
-		return false;
-	/* No broker has this name, so no file is opened. */
-	msg = kb_nl_request(&nl, KBROKER_CMD_VERIFIER_NEW, 0);
-	kb_put_text(msg, KBROKER_A_HASHER_BROKER, "/");
-	err = kb_nl_call(&nl, msg, NULL, NULL);
-	kb_nl_close(&nl);
-	return err == -EOPNOTSUPP;
-}
-
 int kb_oauth_check_new(struct kb_nl *nl, bool has_user)
 {
 	const char *needs = kb_oauth_needs(of_broker, nl, has_user);
@@ -66,9 +49,6 @@ int kb_oauth_check_new(struct kb_nl *nl, bool has_user)
 	/* If no broker is running, the request for the listener says so. */
 	if (!needs || kb_check_broker(nl))
 		return KB_OK;
-	if (kb_oauth_module_is_old())
-		return kb_fail(EOPNOTSUPP, "'kbroker upgrade' loads the installed one",
-			       "the loaded module is too old for OAUTHBEARER");
 	return kb_fail(EINVAL, "'kbroker broker alter --config NAME=VALUE' sets a config",
 		       "cannot add the listener: OAUTHBEARER needs %s", needs);
 }

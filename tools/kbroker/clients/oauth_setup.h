@@ -23,7 +23,5 @@ bool kb_oauth_health(struct kb_nl *nl, struct kt_token_health *health);
 void kb_oauth_warn(struct kb_nl *nl);
 /** kb_oauth_warn_new() - the same for new listeners, and if their daemon gets no keys */
 void kb_oauth_warn_new(struct kb_nl *nl);
-/** kb_oauth_module_is_old() - is a module loaded that has neither the mechanism nor its configs? */
-bool kb_oauth_module_is_old(void);
 
 #endif /* KBROKER_TOOL_OAUTH_SETUP_H */

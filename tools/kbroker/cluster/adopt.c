@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -33,56 +32,6 @@ bool kb_adopt_is_needed(const struct kb_running *running)
 }
 
 /* ---- checks ---- */
-
-/**
- * struct readers - the programs that read devices
- * @pids: their ids
- * @count: how many
- */
-struct readers {
-	uint32_t *pids;
-	size_t count;
-};
-
-static void take_reader(const struct kb_nl_msg *msg, void *arg)
-{
-	uint32_t pid = kb_attr_u32(msg->attrs[KBROKER_A_HANDLE_PID]);
-	struct readers *readers = arg;
-	char comm[32];
-	size_t i;
-
-	if (!(kb_attr_u8(msg->attrs[KBROKER_A_HANDLE_DIRECTION]) & KBROKER_DIRECTION_READ))
-		return;
-	for (i = 0; i < readers->count; i++)
-		if (readers->pids[i] == pid)
-			return;
-	readers->pids = kb_realloc(readers->pids, (readers->count + 1) * sizeof(pid));
-	readers->pids[readers->count++] = pid;
-	snprintf(comm, sizeof(comm), "%s", kb_attr_text(msg->attrs[KBROKER_A_HANDLE_COMM]));
-	kb_warn_hint("start the program again afterwards",
-		     "%s (pid %" PRIu32
-		     ") reads topic %s, and gets an end of file when the broker restarts",
-		     kb_disarm(comm), pid,
-		     kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
-}
-
-/* An older module ends its readers at a restart. */
-static int check_readers(struct kb_nl *nl)
-{
-	struct readers readers = { 0 };
-	int err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_HANDLE_GET, NLM_F_DUMP), take_reader, &readers);
-
-	free(readers.pids);
-	if (kb_opt_has("yes"))
-		return KB_OK;
-	if (err)
-		return kb_nl_refused(nl, err, "--yes continues without the list",
-				     "cannot list the open devices");
-	if (!readers.count || kb_confirm("Restart the broker?"))
-		return KB_OK;
-	return kb_fail(EBUSY, "stop these programs, or add --yes and start them again afterwards",
-		       KB_ADOPT_FAILS ": the broker must restart, and programs read its devices");
-}
 
 static bool asks_for_certificates(const struct kb_restart *broker)
 {
@@ -123,12 +72,7 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 	const char *dir = adoption->broker.dir;
 	char given[24];
 	struct kb_setup daemon = { .port = setup->daemon_port };
-	struct kb_running running;
 
-	kb_running_get(kb_broker_name(), &running);
-	if (running.level < KBD_ADOPT_LEVEL)
-		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-			       "the loaded module is too old to move topics and users into a cluster");
 	if (kb_restart_prepare(&adoption->broker) || kb_restart_check(&adoption->broker, true))
 		return KB_REFUSED;
 	kb_read_key(dir, "meta.properties", "directory.id", adoption->id, sizeof(adoption->id));
@@ -143,8 +87,8 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 	if (missing && (kb_adopt_dir_has_users(dir) || asks_for_certificates(&adoption->broker)))
 		setup->login = "its broker has users, or asks for certificates";
 	memcpy(daemon.address, setup->address, sizeof(daemon.address));
-	return kb_setup_check_login(setup) ?: kb_setup_try_listener(&daemon) ?: kb_adopt_check_configs(nl, adoption) ?:
-	       (kb_pause_is_known(nl) ? KB_OK : check_readers(nl));
+	return kb_setup_check_login(setup) ?: kb_setup_try_listener(&daemon) ?:
+	       kb_adopt_check_configs(nl, adoption);
 }
 
 /* ---- the broker ---- */
@@ -156,7 +100,7 @@ static int stop_broker(struct kb_nl *nl)
 	uint32_t op = 0;
 	int err;
 
-	kb_pause_put(nl, msg, KB_PAUSE_MS);
+	kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, KB_PAUSE_MS);
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
 	return kb_op_result(nl, err, op, NULL, "cannot stop the broker");
 }

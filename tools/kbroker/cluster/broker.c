@@ -16,21 +16,6 @@
 #include "kernel/device.h"
 #include "kernel/objects.h"
 
-/**
- * kb_running_check_tls() - check that a broker can use TLS as its node is to
- * @running: the broker, if one is running
- * @tls: the node's settings
- *
- * Return: KB_OK or KB_REFUSED (reported).
- */
-int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls)
-{
-	if (!running->found || running->knows_tls || tls->mode == KBROKER_CLUSTER_TLS_OFF)
-		return KB_OK;
-	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-		       "the loaded module does not support TLS between brokers");
-}
-
 static int check_topics(const struct kb_setup *setup, const struct kb_running *running)
 {
 	if (!setup->member[0] || running->member || !running->topics)
@@ -61,7 +46,7 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	if (setup->id >= 0 && setup->id != running->id)
 		return kb_fail(EEXIST, NULL, "--id: broker %s is running with node.id %u", kb_broker_name(),
 			       running->id);
-	if (check_topics(setup, running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
+	if (check_topics(setup, running) != KB_OK)
 		return KB_REFUSED;
 	if (running->member && !setup->survivors &&
 	    (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
@@ -173,7 +158,7 @@ int kb_setup_start_broker(const struct kb_setup *setup)
 	if (ret != KB_OK)
 		return ret;
 	kb_running_get(kb_broker_name(), &running);
-	ret = check_topics(setup, &running) ?: kb_running_check_tls(&running, &setup->tls);
+	ret = check_topics(setup, &running);
 	if (ret != KB_OK)
 		kb_setup_stop_broker();
 	return ret;

@@ -53,24 +53,6 @@ int kb_handover(int32_t id)
 	return ret;
 }
 
-/* A controller of an older version would not understand the request. */
-static int check_level(void)
-{
-	struct kbd_buf buf = { 0 };
-	struct kb_answer answer;
-	int ret;
-
-	kbd_begin(&buf, KBD_STATUS);
-	ret = kb_daemon_ask(&buf, &answer, FAILS);
-	if (ret != KB_OK)
-		return ret;
-	if (kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) < KBD_HEALTH_LEVEL)
-		ret = kb_fail(EOPNOTSUPP, "when all nodes have this version, run 'kbroker cluster upgrade'",
-			      FAILS ": the cluster's level is below %d", KBD_HEALTH_LEVEL);
-	kb_answer_free(&answer);
-	return ret;
-}
-
 /** kb_cluster_handover() - "cluster handover" */
 int kb_cluster_handover(int argc, char **argv)
 {
@@ -80,7 +62,6 @@ int kb_cluster_handover(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	ret = ret ?: check_level();
 	if (ret == KB_OK && id < 0) {
 		ret = kb_health_get(&health, FAILS);
 		id = ret == KB_OK ? kb_handover_choose(&health) : -1;

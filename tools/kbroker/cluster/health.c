@@ -45,23 +45,9 @@ int kb_health_get(struct kb_health *health, const char *what)
 	return ret;
 }
 
-/* A daemon of an older version cannot pass the answer on, so the level has to be known first. */
 bool kb_health_try(struct kb_health *health)
 {
-	struct kbd_buf buf = { 0 };
-	struct kb_answer answer;
-	uint64_t level;
-
-	kbd_begin(&buf, KBD_STATUS);
-	level = kb_daemon_try(&buf, &answer) ? 0 : kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
-	kb_answer_free(&answer);
-	kbd_buf_free(&buf);
-	return kb_health_try_at(level, health);
-}
-
-bool kb_health_try_at(uint64_t level, struct kb_health *health)
-{
-	int err = level >= KBD_HEALTH_LEVEL ? EAGAIN : EOPNOTSUPP, tries;
+	int err = EAGAIN, tries;
 	struct kbd_buf buf = { 0 };
 
 	begin_request(&buf, true, health);

@@ -66,14 +66,8 @@ struct kb_health_daemon {
 
 /** kb_health_get() - request a thorough health report from the controller; KB_OK or KB_REFUSED (reported) */
 int kb_health_get(struct kb_health *health, const char *what);
-/**
- * kb_health_try() - like kb_health_get(), but print no errors
- *
- * Return: false without a report, also if the cluster's feature level is below KBD_HEALTH_LEVEL.
- */
+/** kb_health_try() - like kb_health_get(), but print no errors; false without a report */
 bool kb_health_try(struct kb_health *health);
-/** kb_health_try_at() - like kb_health_try(), for a caller that already knows the cluster's feature @level */
-bool kb_health_try_at(uint64_t level, struct kb_health *health);
 /** kb_health_glance() - ask the daemon in @dir for the controller's existing findings; takes a second at most */
 void kb_health_glance(const char *dir, struct kb_health *health);
 /** kb_health_read_published() - replace @health with the report that every user can read */

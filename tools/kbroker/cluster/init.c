@@ -46,8 +46,7 @@
 	KB_OPT_DAEMON_DIR
 
 const struct kb_opt kb_cluster_init_opts[] = {
-	{ "yes", 'y', NULL,
-	  "do not ask before a rescue, or before an old module disconnects consumers" },
+	{ "yes", 'y', NULL, "do not ask before a rescue" },
 	{ "token", 't', "TOKEN",
 	  "use this token instead of generating one; - reads standard input" },
 	{ "rescue", 0, "LIST",

@@ -53,14 +53,12 @@ static int ask_id(enum kbd_kind kind, int nest_type, int id_type, uint32_t id, c
  * @fenced: it is fenced
  * @daemon: address of its daemon; "" if that is no member
  * @daemons: daemons of the whole cluster
- * @level: the cluster's level
  */
 struct member {
 	bool found;
 	bool fenced;
 	char daemon[KB_HOST_PORT_SIZE];
 	unsigned int daemons;
-	uint64_t level;
 };
 
 static int find_broker(uint32_t id, struct member *member)
@@ -76,7 +74,6 @@ static int find_broker(uint32_t id, struct member *member)
 	ret = kb_daemon_ask(&buf, &answer, "cannot remove a node from the cluster");
 	if (ret != KB_OK)
 		return ret;
-	member->level = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
 	while (kbd_each(answer.msg.body, answer.msg.len, &pos, &attr)) {
 		if (attr.type == KBD_A_DAEMON) {
 			kbd_open(&attr, attrs, KBD_DAEMON_END);
@@ -115,7 +112,7 @@ static int await_fenced(uint32_t id, struct member *member)
 	return ret;
 }
 
-/* Remove a node that needs no draining. This works at all levels, and during a recovery. */
+/* Remove a node that needs no draining. This also works during a recovery. */
 static int remove_node(const struct kb_goal *goal, const struct member *member)
 {
 	int ret = KB_OK;
@@ -222,7 +219,7 @@ static int check_identity(const struct kb_goal *goal, const struct member *membe
 static int check_majority(const struct kb_goal *goal, const struct member *member, bool drained)
 {
 	struct kb_health health = { 0 };
-	bool needed = member->daemons > 1 && kb_health_try_at(member->level, &health) &&
+	bool needed = member->daemons > 1 && kb_health_try(&health) &&
 		      kb_health_needs(&health, (int32_t)goal->node, true);
 
 	kb_health_free(&health);
@@ -237,7 +234,7 @@ static int check_majority(const struct kb_goal *goal, const struct member *membe
 	return KB_OK;
 }
 
-/* @outlook: NULL if the cluster cannot drain a node */
+/* @outlook: NULL if the cluster cannot drain a node, as during a recovery */
 static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 {
 	bool dry_run = kb_opt_has("dry-run"), busy = false;

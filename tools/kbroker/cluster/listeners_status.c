@@ -54,19 +54,11 @@ static const struct kbd_listener *next_listener(const struct kbd_message *status
 	return one;
 }
 
-/**
- * kb_status_add_listeners() - ask again, for the listeners too, if the cluster knows them
- * @status: answer to KBD_STATUS; freed after an error
- *
- * Return: KB_OK, or the exit status of what failed (reported).
- */
-int kb_status_add_listeners(struct kb_answer *status)
+/** kb_status_get() - ask for the state with the listeners; KB_OK or KB_REFUSED (reported) */
+int kb_status_get(struct kb_answer *status)
 {
 	struct kbd_buf buf = { 0 };
 
-	if (kbd_u64(&status->msg.attr[KBD_A_EPOCH]) < KBD_LISTENERS_LEVEL)
-		return KB_OK;
-	kb_answer_free(status);
 	kbd_begin(&buf, KBD_STATUS);
 	kbd_put(&buf, KBD_A_LISTENERS, "", 0);
 	return kb_daemon_ask(&buf, status, "cannot show the cluster");

@@ -7,7 +7,7 @@
 #include "node/daemon.h"
 #include "node/notice_list.h"
 
-int kb_status_add_listeners(struct kb_answer *status);
+int kb_status_get(struct kb_answer *status);
 void kb_status_glance(const char *dir, struct kb_answer *status);
 void kb_status_print_listeners(const struct kbd_message *status);
 void kb_status_json_listeners(struct kb_json *js, const struct kbd_message *status);

@@ -52,10 +52,7 @@ int kb_outlook_ask(struct kbd_buf *request, struct kb_outlook *outlook, const ch
 	} else {
 		kbd_buf_free(request);
 	}
-	if (err == EPROTO)
-		ret = kb_fail(err, "upgrade all nodes, then run 'kbroker cluster upgrade'",
-			      "%s: a daemon of the cluster has an older version", what);
-	else if (err > 0)
+	if (err > 0)
 		ret = kb_answer_refused(&outlook->answer, what);
 	if (ret == KB_OK)
 		open_answer(outlook);

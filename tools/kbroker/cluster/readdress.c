@@ -265,10 +265,6 @@ static int move_node(struct kb_setup *node, const struct given *own, const char 
 	node->port = atoll(conf.port);
 	if (!node->witness)
 		kb_running_get(broker, &running);
-	/* An older daemon could not reach this one, even as its controller. */
-	if (kbd_is_name(own->host) && running.agreed_level && running.agreed_level < KBD_NAMES_LEVEL)
-		return kb_fail(EOPNOTSUPP, "run 'kbroker cluster upgrade', or give an IP address",
-			       "the cluster's level is too low for host names");
 	ret = check_host(node, own, old);
 	if (ret == KB_OK && !node->witness && strcmp(old_host, own->host))
 		ret = check_file(node, broker, old_host);

@@ -37,7 +37,6 @@ void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic
 char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **remedy)
 {
 	size_t fewest = found->fewest[n];
-	char ids[KB_IDS_TEXT];
 
 	if (fewest >= REPLICAS_WANTED && found->min_isr[n] == 1) {
 		*remedy = kb_asprintf("topic alter %s --config min.insync.replicas=%zu", own[n].name, fewest / 2 + 1);
@@ -46,11 +45,8 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 	}
 	if (!fewest || fewest >= found->brokers.count)
 		return NULL;
-	if (found->level >= KBD_GOALS_LEVEL)
-		*remedy = kb_asprintf("topic alter %s --replication-factor %zu", own[n].name, found->brokers.count);
-	else
-		*remedy = kb_asprintf("cluster reassign --replicas %s --all-partitions %s",
-				      kb_ids_text(&found->brokers, ids), own[n].name);
+	*remedy = kb_asprintf("topic alter %s --replication-factor %zu", own[n].name,
+			      found->brokers.count);
 	return kb_asprintf("Topic %s has only %zu replica%s of some partitions: %s stop when %s.", own[n].name, fewest,
 			   fewest == 1 ? "" : "s", own[n].needed_by,
 			   fewest == 1 || found->min_isr[n] >= fewest ? "one broker fails" :

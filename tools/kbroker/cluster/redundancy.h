@@ -15,13 +15,11 @@
 
 /**
  * struct kb_redundancy - the replica counts of the internal topics; zero it to start
- * @level: the cluster's feature level
  * @brokers: the first three brokers
  * @fewest: for each internal topic, the lowest replica count of its partitions; 0 if it has no partitions
  * @min_isr: for each such topic, the replicas that must be in sync; 0 if unknown
  */
 struct kb_redundancy {
-	uint32_t level;
 	struct kb_ids brokers;
 	size_t fewest[KB_OWN_TOPICS];
 	size_t min_isr[KB_OWN_TOPICS];

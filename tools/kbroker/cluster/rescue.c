@@ -241,18 +241,6 @@ static int prepare_other(struct rescue *rescue)
 
 /* ---- all survivors ---- */
 
-static int check_module(const struct rescue *rescue)
-{
-	struct kb_running running = { 0 };
-
-	if (rescue->broker[0])
-		kb_running_get(rescue->broker, &running);
-	if (!running.found || running.level >= KBD_MODULE_LEVEL)
-		return KB_OK;
-	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade --force' first",
-		       "cannot rescue the cluster: the loaded module is older than this command");
-}
-
 /* A stop ends the connections that have proved the old secret, and only a broker that has started reports its logs. */
 static int stop_node(const struct rescue *rescue, struct kb_restart *restart)
 {
@@ -428,7 +416,7 @@ int kb_cluster_rescue(int argc, char **argv)
 	KB_CONF_COPY(rescue.broker, conf.broker);
 	rescue.node.id = atoi(conf.node_id);
 	rescue.begun = kb_daemon_has(rescue.node.dir, KBD_RESCUE_ORDER);
-	ret = check_options() ?: check_directory(&rescue) ?: kb_setup_read(&rescue.node) ?: check_module(&rescue);
+	ret = check_options() ?: check_directory(&rescue) ?: kb_setup_read(&rescue.node);
 	if (ret == KB_OK && !rescue.begun)
 		ret = kb_opt_has("join") ? prepare_other(&rescue) : prepare_first(&rescue);
 	if (ret == KB_OK && rescue.begun)

@@ -117,7 +117,6 @@ const char *kb_setup_host(const struct kb_setup *setup);
 int kb_setup_find_address(struct kb_setup *setup);
 
 /* broker.c */
-int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls);
 int kb_run_self(const char *const argv[]);
 const char *kb_logs_dir(void);
 int64_t kb_logs_node_in(const char *dir);

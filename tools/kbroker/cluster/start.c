@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/modprobe.h"
 #include "broker/config_file.h"
 #include "broker/container.h"
 #include "broker/service.h"
@@ -261,6 +262,8 @@ int kb_cluster_start(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
+	if (ret == KB_OK && kb_module_is_old())
+		ret = kb_modprobe();
 	if (ret == KB_OK && kb_unfinished_is(dir) && !kb_opt_has("no-broker")) {
 		ret = kb_unfinished_complete(dir, false);
 	} else if (ret == KB_OK) {

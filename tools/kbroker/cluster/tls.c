@@ -186,13 +186,10 @@ static void get_broker(const char *dir, struct kb_running *running)
 
 static int check_node(const char *dir, const struct kb_node_tls *tls)
 {
-	struct kb_running running;
-
 	if (kb_node_listens_with_tls(dir) && tls->mode != KBROKER_CLUSTER_TLS_REQUIRED)
 		return kb_fail(EINVAL, NULL,
 			       "this node needs TLS: brokers without it could not use its listener, which has TLS");
-	get_broker(dir, &running);
-	return kb_running_check_tls(&running, tls);
+	return KB_OK;
 }
 
 /* Would this node reach all others with the new settings? They then reach it, too. */
@@ -236,11 +233,8 @@ static int wait_for_change(const char *dir, uint8_t mode)
 				     (!running.member || running.tls == mode)))
 			break;
 		if (kb_mono_ms() > end_ms) {
-			ret = kb_fail(ETIMEDOUT,
-				      "if it has an older version, run 'kbroker upgrade'",
-				      "the daemon of %s has not applied the change; "
-				      "its log may say why",
-				      dir);
+			ret = kb_fail(ETIMEDOUT, "its log may say why",
+				      "the daemon of %s has not applied the change", dir);
 			break;
 		}
 		nanosleep(&step, NULL);

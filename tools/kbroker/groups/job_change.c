@@ -29,10 +29,7 @@ static int postpone(struct kbroker_worker *worker, const struct kb_job_range *ra
 		.last = range->last,
 	};
 
-	if (!ioctl(kbroker_worker_fd(worker), KBROKER_IOC_ANSWER, &answer))
-		return 0;
-	/* Older modules refuse the delay, or the ioctl. */
-	return errno == EINVAL || errno == ENOTTY ? -EOPNOTSUPP : -errno;
+	return ioctl(kbroker_worker_fd(worker), KBROKER_IOC_ANSWER, &answer) ? -errno : 0;
 }
 
 static int change_range(struct kbroker_worker *worker, const struct kb_job_change *change, struct kb_job_range *range)
@@ -101,8 +98,6 @@ const char *kb_job_change_cause(int err)
 		return "more jobs would have to wait than share.partition.max.waiting allows";
 	case ENOENT:
 		return "the topic is gone, or the broker's devices are not mounted";
-	case EOPNOTSUPP:
-		return "the cluster's level or the loaded module is too old for that";
 	case ETIMEDOUT:
 		return "the group's coordinator has not confirmed the change";
 	default:
@@ -119,8 +114,6 @@ const char *kb_job_change_hint(int err)
 		return "'kbroker group describe' says why; then run the command again";
 	case ENOBUFS:
 		return "run the command again when the workers have come closer to the job";
-	case EOPNOTSUPP:
-		return "see 'kbroker upgrade' and 'kbroker cluster upgrade'";
 	default:
 		return kb_errno_hint(-err);
 	}

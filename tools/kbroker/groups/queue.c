@@ -125,7 +125,7 @@ int kb_queues_load(struct kb_nl *nl, const char *name, struct kb_groups *groups)
 	size_t i;
 	int ret;
 
-	/* An older module has neither share groups nor the commands. */
+	/* Most brokers have no share group, and are spared the requests. */
 	if (!kb_queues_any(groups))
 		return 0;
 	ret = kb_nl_call(nl, kb_group_request(nl, KBROKER_CMD_QUEUE_GET, NLM_F_DUMP, name), take_queue, groups);

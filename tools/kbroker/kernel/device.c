@@ -311,10 +311,6 @@ int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err)
 		cause = "it is a consumer group, and a queue needs a share group";
 		hint = "choose another name, or delete the group with 'kbroker group delete'";
 		break;
-	case EOPNOTSUPP:
-		cause = "this cluster does not support queues yet";
-		hint = "'kbroker cluster upgrade' enables them once all brokers support them";
-		break;
 	case ENOMEM:
 		cause = "the broker's memory for groups is exhausted";
 		hint = "delete unused groups, or raise group.memory.max.bytes with 'kbroker broker alter'";
@@ -333,9 +329,6 @@ int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err)
 		hint = "the kernel log says why; in a cluster, 'kbroker cluster status' shows which nodes are missing";
 		break;
 	case ENOENT:
-		cause = "the topic is gone, or the loaded module has no queues";
-		hint = "'kbroker upgrade' loads the installed module";
-		break;
 	case ENODEV:
 	case ENXIO:
 		cause = "the topic was deleted, or its broker has stopped";

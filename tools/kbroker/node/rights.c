@@ -71,11 +71,10 @@ static bool confirm_at(const char *dir)
 	return known;
 }
 
-static void take_level(const struct kb_nl_msg *msg, void *arg)
+static void take_member(const struct kb_nl_msg *msg, void *member)
 {
-	if (kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) ||
-	    kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]))
-		*(int64_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
+	*(bool *)member = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) ||
+			  kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
 }
 
 static void take_peer(const struct kb_nl_msg *msg, void *arg)
@@ -93,24 +92,21 @@ static void warn_of_doubt(const char *cause)
 
 void kb_rights_confirm(struct kb_nl *nl)
 {
-	int64_t level = -1;
+	bool member = false;
 	char *dir;
 
 	if (kb_opt_known("no-wait") && kb_opt_has("no-wait"))
 		return;
-	if (kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_level, &level))
+	if (kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_member,
+		       &member))
 		warn_of_doubt("the broker does not answer");
-	if (level < 0)
+	if (!member)
 		return;
 	dir = kb_daemon_dir();
-	if (level < KBD_RIGHTS_LEVEL || !confirm_at(dir)) {
+	if (!confirm_at(dir)) {
 		kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PEER_GET, NLM_F_DUMP), take_peer, NULL);
-		if (level < KBD_RIGHTS_LEVEL)
-			kb_remark("cannot tell whether the active brokers have the change: %s",
-				  "that needs 'kbroker cluster upgrade'");
-		else
-			warn_of_doubt(kb_daemon_pid(dir) ? "the controller does not answer" :
-				      "this node's daemon was not found; give --daemon-dir");
+		warn_of_doubt(kb_daemon_pid(dir) ? "the controller does not answer" :
+			      "this node's daemon was not found; give --daemon-dir");
 	}
 	free(dir);
 }

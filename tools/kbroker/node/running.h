@@ -16,8 +16,6 @@
  * @member: it belongs to a cluster
  * @cluster: that cluster's UUID
  * @state: enum kbroker_cluster_state
- * @level: highest cluster feature level that its module supports
- * @knows_tls: its module has TLS between brokers
  * @tls: enum kbroker_cluster_tls
  * @agreed_level: its cluster's feature level, or 0 if it is unknown
  * @uid: its owner
@@ -30,8 +28,6 @@ struct kb_running {
 	bool member;
 	unsigned char cluster[KB_UUID_SIZE];
 	uint8_t state;
-	uint32_t level;
-	bool knows_tls;
 	uint8_t tls;
 	uint16_t agreed_level;
 	uint32_t uid;

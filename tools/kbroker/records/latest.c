@@ -210,7 +210,7 @@ int kb_latest_catch_up(const struct kb_topic_dev *dev, int32_t partition)
 	int64_t end = kb_mono_ms() + CATCH_UP_MS;
 
 	free(path);
-	/* An old module has no such node, and an offline partition is reported later. */
+	/* A partition that is missing or offline is reported later. */
 	if (err)
 		return err == -ENOENT || err == -EIO ? 0 : err;
 	while (!err && is_behind(fd)) {

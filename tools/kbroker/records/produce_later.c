@@ -20,8 +20,6 @@
 #define GROUP_DELAY_MS	(7 * DAY_MS)
 /* "--at 09:00" is not late during that minute. */
 #define LATE_MS		60000
-/* The cluster level from which queues obey the header */
-#define LEVEL		7
 
 static void set_due(struct schedule *s, int64_t due)
 {
@@ -162,15 +160,6 @@ void kb_schedule_check_header(struct produce *p, const struct kbroker_message *m
 	free(text);
 }
 
-static void take_level(const struct kb_nl_msg *msg, void *arg)
-{
-	uint32_t *level = arg;
-
-	/* A standalone broker has no agreed level, and goes by that of its module. */
-	*level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]) ?:
-		 kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
-}
-
 static void load_life(struct produce *p, struct kb_nl *nl)
 {
 	char *type = kb_config_value(nl, p->dev.topic, "message.timestamp.type");
@@ -185,11 +174,10 @@ static void load_life(struct produce *p, struct kb_nl *nl)
 	free(type);
 }
 
-/** kb_schedule_check() - check that the broker and the topic can keep the jobs until their time */
+/** kb_schedule_check() - check that the topic can keep the jobs until their time */
 int kb_schedule_check(struct produce *p)
 {
 	struct schedule *s = &p->schedule;
-	uint32_t level = LEVEL;
 	struct kb_nl nl;
 	int ret;
 
@@ -197,15 +185,9 @@ int kb_schedule_check(struct produce *p)
 		return KB_OK;
 	/* A container can have the devices without the broker's network namespace. */
 	if (!kb_nl_connect(&nl)) {
-		kb_nl_call(&nl, kb_request(&nl, KBROKER_CMD_CLUSTER_GET, 0), take_level, &level);
 		load_life(p, &nl);
 		kb_nl_close(&nl);
 	}
-	if (level < LEVEL)
-		return kb_fail(EOPNOTSUPP,
-			       "run 'kbroker upgrade' on each node, and then 'kbroker cluster upgrade'",
-			       "queues would deliver the records immediately: delayed jobs need cluster level %d, not %u",
-			       LEVEL, level);
 	ret = kb_schedule_record(p, p->message.timestamp);
 	if (ret == KB_OK && s->due - kb_now_ms() > GROUP_DELAY_MS)
 		kb_remark("a group delivers these jobs early unless its share.delay.max.ms is raised from 7 days");

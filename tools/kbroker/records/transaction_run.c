@@ -44,12 +44,6 @@ int kb_transaction_refused(int err, uint32_t timeout_ms)
 			       "'kbroker broker describe' shows the limit: transaction.max.timeout.ms",
 			       "cannot begin a transaction with a timeout of %s: that exceeds the broker's limit",
 			       kb_human_span(timeout_ms, span));
-	case EOPNOTSUPP:
-		return kb_fail(err, "'kbroker cluster upgrade' enables them once all brokers support them",
-			       "cannot begin a transaction: this cluster does not support them yet");
-	case ENOTTY:
-		return kb_fail(err, "'kbroker upgrade' loads the installed one",
-			       "cannot begin a transaction: the loaded module does not support them");
 	case ENFILE:
 		return kb_fail(err, NULL, "cannot begin a transaction: too many are open");
 	case EHOSTDOWN:

@@ -105,14 +105,12 @@ int kb_kept_list(void)
  * @directories: their names
  * @count: entries of @directories
  * @summary: a line for each of them
- * @unnamed: the module has not named a directory, because it is older than 0.7.0
  */
 struct choice {
 	struct kb_kept_filter filter;
 	char **directories;
 	size_t count;
 	FILE *summary;
-	bool unnamed;
 };
 
 static void choose(const struct kb_nl_msg *msg, void *arg)
@@ -123,7 +121,6 @@ static void choose(const struct kb_nl_msg *msg, void *arg)
 
 	if (!kb_kept_matches(&c->filter, msg))
 		return;
-	c->unnamed |= !*directory;
 	c->directories = kb_realloc(c->directories, (c->count + 1) * sizeof(*c->directories));
 	c->directories[c->count++] = kb_strdup(directory);
 	shown = kb_disarm(kb_strdup(directory));
@@ -161,9 +158,6 @@ static int decide(struct kb_nl *nl, struct choice *c)
 	else if (!c->count)
 		ret = kb_fail(ENOENT, HINT_LIST "; a deleted topic needs 'topic delete --now'",
 			      "this node has set aside no such records of %s", c->filter.topic);
-	else if (c->unnamed)
-		ret = kb_fail(EOPNOTSUPP, "'kbroker upgrade' loads the installed module",
-			      "the running module is too old to discard records");
 	else
 		ret = confirm(c, summary);
 	free(summary);

@@ -5,7 +5,6 @@
  * The partition lives on at other brokers, so its old log cannot become a replica again. It is read twice:
  * first to learn how its transactions ended and how much space it takes, then to produce its records.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -31,9 +30,8 @@
  * @filter: selects the replica
  * @copies: number of directories that @filter selects
  * @as: the new topic
- * @deleted_ms: when the replica was dropped; -1: the broker has none
  * @broker_dir: the broker's directory
- * @directory: the name of the replica's directory; empty if the module is older than 0.7.0
+ * @directory: the name of the replica's directory
  * @dir: the replica's
  * @txns: its transactions
  * @end: offset behind the last batch that is whole
@@ -50,7 +48,6 @@ struct rescue {
 	const struct kb_kept_filter *filter;
 	unsigned int copies;
 	const char *as;
-	int64_t deleted_ms;
 	char broker_dir[PATH_MAX];
 	char directory[NAME_MAX + 1];
 	struct kb_logdir dir;
@@ -79,7 +76,6 @@ static void take_deleted(const struct kb_nl_msg *msg, void *arg)
 		return;
 	if (kb_kept_matches(r->filter, msg)) {
 		r->copies++;
-		r->deleted_ms = kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]);
 		snprintf(r->directory, sizeof(r->directory), "%s",
 			 kb_attr_text(msg->attrs[KBROKER_A_DELETED_DIRECTORY]));
 	}
@@ -92,29 +88,14 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 	snprintf(r->broker_dir, sizeof(r->broker_dir), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
 }
 
-/* TOPIC-PARTITION.deleted-KEY-stray: KEY is the time and four more digits, and a long TOPIC is cut. */
 static int open_dir(struct rescue *r)
 {
-	char *tail = kb_asprintf("-%" PRId64 ".deleted-%012" PRIx64, r->filter->partition,
-				 (uint64_t)r->deleted_ms);
-	char *name = kb_asprintf("%.*s%s", (int)(NAME_MAX - strlen(tail) - strlen("0000-stray")),
-				 r->filter->topic, tail);
-	DIR *dir = opendir(r->broker_dir);
-	int err = dir ? ENOENT : errno, ret;
-	struct dirent *entry;
-	char *path = NULL;
+	char *path = kb_asprintf("%s/%s", r->broker_dir, r->directory);
+	int ret = access(path, F_OK) ?
+		  kb_fail_errno(errno, "cannot find the replica's files in %s", r->broker_dir) :
+		  kb_logdir_open(path, &r->dir);
 
-	while (dir && !path && (entry = readdir(dir)))
-		if (*r->directory ? !strcmp(entry->d_name, r->directory) :
-				    !strncmp(entry->d_name, name, strlen(name)))
-			path = kb_asprintf("%s/%s", r->broker_dir, entry->d_name);
-	if (dir)
-		closedir(dir);
-	ret = path ? kb_logdir_open(path, &r->dir) :
-		     kb_fail(err, NULL, "cannot find the replica's files in %s: %s", r->broker_dir, strerror(err));
 	free(path);
-	free(name);
-	free(tail);
 	return ret;
 }
 
@@ -311,7 +292,7 @@ static int report(const struct rescue *r, int ret)
 
 int kb_undelete_replica(struct kb_nl *nl, const struct kb_kept_filter *filter, const char *as)
 {
-	struct rescue r = { .filter = filter, .as = as, .deleted_ms = -1 };
+	struct rescue r = { .filter = filter, .as = as };
 	int ret;
 
 	kb_txns_init(&r.txns);

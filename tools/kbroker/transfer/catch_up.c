@@ -52,7 +52,6 @@ static void take_op(const struct kb_nl_msg *msg, void *arg)
 	s->error = (int)kb_attr_u32(msg->attrs[KBROKER_A_OP_ERROR]);
 }
 
-/* A module up to 0.4.0 and a cluster of level 0 refuse the change. Then the state has to do. */
 static bool pass_barrier(struct kb_nl *nl, struct standing *s, int64_t deadline)
 {
 	uint32_t op = 0;
@@ -60,14 +59,14 @@ static bool pass_barrier(struct kb_nl *nl, struct standing *s, int64_t deadline)
 
 	/* Without root, the command's own requests fail with a better message. */
 	if (err)
-		return err == -EINVAL || err == -EPERM;
+		return err == -EPERM;
 	do {
 		struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_OP_GET, 0);
 
 		kb_put_u32(msg, KBROKER_A_OP_ID, op);
 		err = kb_nl_call(nl, msg, take_op, s);
 	} while (!err && s->pending && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 20));
-	return !err && !s->pending && (!s->error || s->error == EOPNOTSUPP);
+	return !err && !s->pending && !s->error;
 }
 
 int kb_catch_up(struct kb_nl *nl, bool *clustered)

@@ -35,7 +35,7 @@ struct kb_sink {
 /**
  * kb_sink_open() - open a partition, and find its end as kb_sink_resume() does
  *
- * Return: 0; -EPERM without CAP_NET_ADMIN; -ENOTTY the module is too old; errors of open(2).
+ * Return: 0; -EPERM without CAP_NET_ADMIN; errors of open(2).
  */
 int kb_sink_open(struct kb_sink *sink, const struct kb_topic_dev *dev, int32_t partition);
 void kb_sink_close(struct kb_sink *sink);

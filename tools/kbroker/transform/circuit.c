@@ -68,31 +68,20 @@ static int close_transaction(struct kb_circuit *circuit)
 	return kbroker_member_join(circuit->member, -1);
 }
 
-/* An empty transaction shows an old module or cluster before the first record arrives. */
-static int rehearse(struct kb_circuit *circuit)
-{
-	int err = kbroker_member_join(circuit->member, circuit->transaction) ?:
-		  kbroker_producer_abort(circuit->output.producer, circuit->transaction) ?:
-		  close_transaction(circuit);
-
-	if (err == -EOPNOTSUPP)
-		return kb_fail(err, "run 'kbroker upgrade', or 'kbroker cluster upgrade'",
-			       "the broker or its cluster is too old for transforms");
-	return err ? kb_fail_errno(-err, "cannot consume in a transaction") : KB_OK;
-}
-
 /* A copy that cannot write or begin a transaction must not take partitions from the others. */
 int kb_circuit_open(struct kb_circuit *circuit)
 {
-	int err;
+	int transaction, err;
 
 	if (kb_outbox_open(&circuit->output) ||
 	    (circuit->options->dead_letters && kb_outbox_open(&circuit->dead.outbox)))
 		return KB_REFUSED;
-	err = open_transaction(circuit);
-	if (err)
-		return kb_transaction_refused(-err, TRANSACTION_MS);
-	return open_member(circuit) ?: rehearse(circuit);
+	transaction = kbroker_producer_begin(circuit->output.producer, 0);
+	if (transaction < 0)
+		return kb_transaction_refused(-transaction, TRANSACTION_MS);
+	err = kbroker_producer_abort(circuit->output.producer, transaction);
+	close(transaction);
+	return err ? kb_fail_errno(-err, "cannot abort a transaction") : open_member(circuit);
 }
 
 void kb_circuit_close(struct kb_circuit *circuit)

@@ -419,7 +419,7 @@ static int ask_status(struct kb_answer *answer)
 	struct kbd_buf buf = { 0 };
 
 	kbd_begin(&buf, KBD_STATUS);
-	return kb_daemon_ask(&buf, answer, "cannot show the cluster") ?: kb_status_add_listeners(answer);
+	return kb_daemon_ask(&buf, answer, "cannot show the cluster");
 }
 
 /* These follow the error on standard error, because scripts take any output for a status. */
@@ -460,8 +460,8 @@ static int judge(const struct kb_health *health, size_t problems)
 
 	free(dir);
 	if (!health->known)
-		return kb_fail(EOPNOTSUPP, "once all nodes have this version, run 'kbroker cluster upgrade'",
-			       "cannot check a cluster below level %d", KBD_HEALTH_LEVEL);
+		return kb_fail(EOPNOTSUPP, "stop all nodes, install this version, and start them",
+			       "no broker can run in a cluster below level %d", KBD_LEVEL);
 	if (!kb_health_daemon(health, id, &self))
 		return kb_fail(EIDRM, "'kbroker cluster leave' stops it",
 			       "this node is no longer a member of the cluster");
@@ -488,10 +488,11 @@ int kb_cluster_status(int argc, char **argv)
 	(void)argv;
 	memset(count, 0, sizeof(*count));
 	ret = ask_status(&answer);
-	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_HEALTH_LEVEL) {
+	/* Below that level, the daemons serve no broker, and some may not know the requests. */
+	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_LEVEL) {
 		/* The checks take time, and the tables should show the cluster that they have judged. */
 		kb_answer_free(&answer);
-		ret = kb_health_get(&health, "cannot check the cluster") ?: ask_status(&answer);
+		ret = kb_health_get(&health, "cannot check the cluster") ?: kb_status_get(&answer);
 	}
 	if (ret != KB_OK) {
 		show_own_findings();
@@ -506,8 +507,7 @@ int kb_cluster_status(int argc, char **argv)
 		count->id[count->brokers++] = kbd_u32(&member.peer[KBROKER_A_PEER_ID]);
 	}
 	count->known = kb_replicas_each(take_replica, count);
-	has_outlook = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_GOALS_LEVEL &&
-		      !kb_outlook_try(&outlook);
+	has_outlook = health.known && !kb_outlook_try(&outlook);
 	kb_watch_judge_cluster(&watch, &health, &answer);
 	if (kb.json) {
 		show_json(&answer.msg, count, has_outlook ? &outlook : NULL, &health,

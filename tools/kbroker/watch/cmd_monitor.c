@@ -162,7 +162,7 @@ static int cmd_monitor(int argc, char **argv)
 		return KB_REFUSED;
 	ret = kb_nl_open_events(&events);
 	if (ret == KB_OK) {
-		/* for root only; and older modules do not have it */
+		/* for root only */
 		if (kb_nl_subscribe(&events, KBROKER_MCGRP_AUDIT) && kb_opt_has("audit"))
 			ret = kb_fail(EPERM, NULL,
 				      "cannot read the audit trail: this requires root");

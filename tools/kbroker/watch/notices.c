@@ -617,7 +617,7 @@ static void check_asides(struct kb_watch *watch)
 static void check_redundancy(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
-	struct kb_redundancy found = { .level = now->cluster.level };
+	struct kb_redundancy found = { 0 };
 	char *text, *remedy;
 	size_t i;
 	int fenced;
@@ -753,14 +753,12 @@ static void check_dead_letters(struct kb_watch *watch, const struct kb_configure
 {
 	struct kb_exposed found[NAMED_MAX], *at;
 	size_t count = kb_exposed_find(&watch->nl, &watch->now, configured, found, NAMED_MAX);
-	bool early = watch->now.cluster.member &&
-		     watch->now.cluster.level < kbd_config_level(KB_CONFIG_DEAD_SOURCE, NULL);
 
 	for (at = found; at < found + count; at++) {
 		const char *name = at->letters->name, *jobs = at->jobs->name;
 
 		put(watch, -1, "dead_letters_exposed", KB_NOTICE_WARNING,
-		    early ? kbroker("cluster upgrade") : at->letters->dead_source || *name == '-' ?
+		    at->letters->dead_source || *name == '-' ?
 		    kbroker_about("topic describe %s", name, "topic list") :
 		    kbroker("topic alter %s --config dead.letter.source=%s", name, jobs),
 		    "Dead-letter topic %s is easier to read than its jobs in %s, because of %s.",

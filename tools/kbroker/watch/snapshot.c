@@ -110,7 +110,7 @@ static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 	snap->cluster = (struct kb_snap_cluster){
 		.member = state != KBROKER_CLUSTER_STATE_STANDALONE,
 		.state = state,
-		.level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]),
+		.informed = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]),
 		.controller = msg->attrs[KBROKER_A_CLUSTER_CONTROLLER] ?
 			      kb_attr_s32(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER]) : -1,
 		.controller_lost = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]),
@@ -440,7 +440,7 @@ bool kb_snap_is_running(const struct kb_snap *snap)
 
 bool kb_snap_is_probed(const struct kb_snap *snap)
 {
-	return snap->health.known && snap->cluster.level >= KBD_CONDITION_LEVEL;
+	return snap->health.known && snap->cluster.informed;
 }
 
 static void sum_topics(struct kb_snap *snap)
@@ -564,9 +564,7 @@ static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 	if (err)
 		return err;
 	find_paused_uploads(nl, snap);
-	err = dump(nl, KBROKER_CMD_LATENCY_GET, take_latency, &taking);
-	/* the first release of the module does not know the command */
-	return err == -EOPNOTSUPP ? 0 : err;
+	return dump(nl, KBROKER_CMD_LATENCY_GET, take_latency, &taking);
 }
 
 static int take_processes(struct kb_nl *nl, struct kb_snap *snap)
@@ -578,20 +576,12 @@ static int take_processes(struct kb_nl *nl, struct kb_snap *snap)
 	return err == -EPERM ? 0 : err;
 }
 
-static int take_asides(struct kb_nl *nl, struct kb_snap *snap)
-{
-	int err = dump(nl, KBROKER_CMD_DELETED_GET, take_aside, snap);
-
-	/* the first release of the module does not know the command */
-	return err == -EOPNOTSUPP ? 0 : err;
-}
-
 /* A daemon without a controller would only keep the page waiting. */
 void kb_snap_ask_controller(struct kb_snap *snap)
 {
 	char *dir;
 
-	if (!snap->cluster.daemon || snap->cluster.controller_lost || snap->cluster.level < KBD_HEALTH_LEVEL)
+	if (!snap->cluster.daemon || snap->cluster.controller_lost || !snap->cluster.informed)
 		return;
 	dir = kb_daemon_dir_of(snap->broker.name);
 	kb_health_glance(dir, &snap->health);
@@ -618,7 +608,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 	if (!err && snap->cluster.member)
 		err = dump(nl, KBROKER_CMD_PEER_GET, take_peer, snap);
 	if (!err)
-		err = take_asides(nl, snap);
+		err = dump(nl, KBROKER_CMD_DELETED_GET, take_aside, snap);
 	if (!err)
 		err = dump(nl, KBROKER_CMD_LISTENER_GET, take_listener, snap);
 	if (!err)

@@ -313,7 +313,7 @@ struct kb_snap_throttle {
  * @frozen: its file system is frozen
  * @shortages: the limits that were reached since the start
  * @shortages_count: number of @shortages
- * @throttles: one for each kind of quota; an older module reports none
+ * @throttles: one for each kind of quota
  * @throttles_count: number of @throttles
  * @sync_rate: syncs per second
  * @sync_ms: average time of a recent sync in ms, KB_NO_RATE without one
@@ -344,7 +344,7 @@ struct kb_snap_broker {
  * struct kb_snap_cluster - the broker's membership
  * @member: it is in a cluster
  * @state: enum kbroker_cluster_state
- * @level: the cluster's feature level
+ * @informed: it has heard from a controller, so it knows the cluster's level
  * @controller: node.id of the controller, -1 unknown
  * @controller_lost: the daemon of this node finds no controller
  * @daemon: a daemon runs on this node
@@ -354,7 +354,7 @@ struct kb_snap_broker {
 struct kb_snap_cluster {
 	bool member;
 	uint8_t state;
-	uint32_t level;
+	bool informed;
 	int32_t controller;
 	bool controller_lost;
 	bool daemon;

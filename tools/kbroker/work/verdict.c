@@ -94,16 +94,12 @@ static void tell(const struct kb_verdict *verdict, const struct kb_delivery *job
 static int put_off(const struct kb_verdict *verdict, const struct kb_delivery *job, struct kbroker_worker *worker)
 {
 	int err = kbroker_worker_ack(worker, &job->message, KBROKER_ACK_LATER, verdict->delay_ms);
-	bool counts = err == -EOPNOTSUPP;
 	char fate[128], span[24];
 
-	if (counts)
-		err = kbroker_worker_ack(worker, &job->message, KBROKER_ACK_RELEASE, verdict->delay_ms);
-	snprintf(fate, sizeof(fate), "the job is delayed for %s%s",
-		 kb_human_span(verdict->delay_ms, span),
-		 counts ? ", but the attempt counts until the module and its cluster are upgraded" : "");
+	snprintf(fate, sizeof(fate), "the job is delayed for %s",
+		 kb_human_span(verdict->delay_ms, span));
 	if (!err)
-		tell(verdict, job, counts, fate);
+		tell(verdict, job, false, fate);
 	return err;
 }
 

@@ -44,7 +44,7 @@ static int apply(struct kb_restoring *r, struct kb_job_change *change, const cha
 		if (change->ranges[i].err == -ENOBUFS)
 			err = -ENOBUFS;
 	/* Another run would not get past these errors. */
-	if (err == -ENOBUFS || err == -EOPNOTSUPP || err == -EINVAL)
+	if (err == -ENOBUFS || err == -EINVAL)
 		kb_restore_lacks(r,
 				 "the list of jobs that queue %s has %s in topic %s, so the queue %s: %s",
 				 group, verb, change->topic, harm,

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "backup/restore/restoring.h"
-#include "kbrokerd/state/encode.h"
 #include "kernel/hold.h"
 #include "kernel/objects.h"
 
@@ -67,26 +66,11 @@ static int check_limit(const struct kb_restore_target *target, const char *name)
 	return config && config->value ? kb_arg_s64(name, config->value, -1, INT64_MAX, &value) : KB_OK;
 }
 
-static void take_level(const struct kb_nl_msg *msg, void *level)
-{
-	*(uint32_t *)level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
-}
-
 /* Dead letters stay with their @jobs, also if those are restored under another name. */
 static void choose_guard(struct kb_restoring *r, struct kb_restore_target *target, const char *jobs)
 {
-	uint32_t needed = kbd_config_level(KB_CONFIG_DEAD_SOURCE, NULL), level = needed;
 	size_t i;
 
-	if (r->broker_info.clustered)
-		kb_nl_call(&r->nl, kb_request(&r->nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP),
-			   take_level, &level);
-	if (level < needed) {
-		kb_warn_hint("run 'kbroker cluster upgrade', then set the config with 'kbroker topic alter'",
-			     "topic %s loses its dead.letter.source, which needs cluster level %u",
-			     target->name, needed);
-		return;
-	}
 	for (i = 0; i < r->count; i++)
 		if (!strcmp(r->targets[i].saved->topic.name, jobs))
 			break;
@@ -378,9 +362,6 @@ static void choose_changes(const struct kb_restore_target *target, const struct 
 		const struct kb_config *here = kb_config_list_find(defaults, config->name);
 
 		if (config->is_default && (!here || !strcmp(here->value, config->value)))
-			continue;
-		/* A cluster below level 7 refuses even the deletion of these configs. */
-		if (!config->value && !here && kb_config_is_own(config->name))
 			continue;
 		kb_config_list_put(changes, config->name, config->value, false);
 		if (config->is_default)
