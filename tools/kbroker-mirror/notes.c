@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Numbers that outlast a mirror's process; see notes.h. Each note is a line with a key in
- * hexadecimal and its number. An empty first line announces the last one, "# CHECKSUM". Versions
- * up to 0.4.0 ignore both, and write neither.
+ * hexadecimal and its number. An empty first line announces the last one, "# CHECKSUM". A file
+ * with neither is read without that check.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -425,7 +425,7 @@ static int promote(struct kb_promotion *p, struct kb_patterns *done)
 	return ret;
 }
 
-/* Version 0.3.0 left no other trace of a promotion. */
+/* A promotion without a note of its own shows only in the notes of the topics that it owned. */
 static bool had_topics(const char *mirror, const struct kb_catalog *catalog)
 {
 	struct kb_notes notes;

@@ -98,7 +98,7 @@ static json_int_t checksum_of(const json_t *hints)
 	return hash >> 1;
 }
 
-/* A wrong position could release records that retention holds. Version 0.4.0 wrote no checksum. */
+/* A wrong position could release records that retention holds. A file may have no checksum. */
 static json_t *read_hints(const char *path)
 {
 	json_t *hints = json_load_file(path, 0, NULL);

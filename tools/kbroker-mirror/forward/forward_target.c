@@ -94,7 +94,7 @@ static char *find_obstacle(const struct kb_session *session, const struct kb_for
 	return NULL;
 }
 
-/* A position that an earlier version wrote has no end of the target. */
+/* A stored position may lack the end of the target, which is then 0. */
 static bool is_lost(const struct kb_forward_part *part, int32_t found, const int64_t *ends)
 {
 	const struct kb_forward_position *done = &part->done;

@@ -14,7 +14,7 @@
 #define DISK		"/var/lib/kbroker"
 #define GUEST_MARK	"/run/kbroker-guest"
 #define WEB_TOKEN	DISK "/web-token"
-/* "make serve QEMU=1" of version 0.5.0 left this on a disk until its first start had succeeded. */
+/* A disk with this file has never had a successful start. Nothing creates the file any more. */
 #define UNUSED_MARK	DISK "/unused"
 
 /* settings.c: what the launcher has sent */

@@ -345,7 +345,7 @@ static void set_aside(void)
 	sync();
 }
 
-/* Version 0.6.0 removed the daemon's directory of a node that left, so only the others know. */
+/* A disk with a member's logs but no daemon's directory may have left; only the others know. */
 static bool has_left_without_daemon(void)
 {
 	const char *id = stored(LOGS "/meta.properties", "node.id"), *lines;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * The start of an existing cluster of --nodes. Older versions allowed "kbroker cluster leave",
- * "address" and "rescue" there, so a node may have to return to its address or to the cluster.
+ * The start of an existing cluster of --nodes. Its disk may have the traces of "kbroker cluster
+ * leave", "address" or "rescue", so a node may have to return to its address or to the cluster.
  */
 #include <err.h>
 #include <errno.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * The disk of a single broker on which an older version has allowed "kbroker cluster init". Its
- * logs belong to a cluster whose daemon had its directory in memory, so no partition gets a leader.
+ * The disk of a single broker whose meta.properties has a cluster.id from "kbroker cluster init".
+ * Its logs belong to a cluster whose daemon had its directory in memory, so no partition gets a
+ * leader.
  *
  * A member keeps its topics and configs in the same log as a standalone broker does. Only the key
  * cluster.id in meta.properties makes it a member, so one rename turns it back.

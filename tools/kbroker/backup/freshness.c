@@ -38,7 +38,7 @@ static json_t *checksum_of(const json_t *content)
 	return json_string(kb_hex_print(digest, 8, hex));
 }
 
-/* The notes of version 0.4.0 have no checksum. */
+/* A note without a checksum counts as intact. */
 static bool is_intact(json_t *file)
 {
 	json_t *stored = json_incref(json_object_get(file, "checksum")), *right;

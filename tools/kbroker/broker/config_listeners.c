@@ -220,8 +220,8 @@ static const char *lacks_address(const struct kb_server_file *file, const struct
 }
 
 /*
- * Up to version 0.6.0, kbroker-serve skipped a file's listener whose keystore had another type than
- * PEM, and started. So a flaw of such a listener must not fail the start.
+ * kbroker-serve skips a file's listener that has a flaw and a keystore of another type than PEM.
+ * Such a listener must not fail the start, because a file with it may be in use.
  */
 static const char *lacks_for_store(const struct kb_server_file *file, const struct listener *of)
 {
@@ -539,7 +539,7 @@ static bool is_daemons(const struct kb_server_file *file, const char *name)
 	return same;
 }
 
-/* Why a node opens no further listener @name without TLS and SASL; NULL: it does. Earlier versions opened none. */
+/* Why a node opens no further listener @name without TLS and SASL; NULL: it does. */
 static const char *unopened_plain(const struct kb_server_file *file, const char *name)
 {
 	struct kb_daemon_conf conf = kb_daemon_conf_read(file->daemon);

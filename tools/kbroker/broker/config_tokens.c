@@ -77,7 +77,7 @@ static char *value_of(void *file, const char *name)
  * kb_member_user_is_unclear() - might the user of a member's listeners be nobody's choice?
  * @daemon: the directory of the node's daemon
  *
- * For a listener without a user, versions up to 0.4.0 wrote the number of the broker's owner.
+ * A number in daemon.conf may just be the broker's owner, stored for a listener without a user.
  */
 bool kb_member_user_is_unclear(const char *daemon)
 {

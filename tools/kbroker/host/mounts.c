@@ -200,7 +200,7 @@ int kb_unmount_all(const char *broker)
 				return kb_fail(err, NULL, "cannot unmount %s: %s", found.target,
 					       strerror(err));
 		}
-		/* An older version of this command, or mount(8), has not done so. */
+		/* A mount by mount(8) has no guard beneath it yet. */
 		kb_mount_guard(broker, found.target);
 		if (kb_mount_is_unguarded(found.target))
 			kb_note("programs can now create ordinary files in %s; see --mount in kbroker-broker(8)",

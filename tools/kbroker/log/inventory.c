@@ -16,7 +16,7 @@
 
 #define LOG_NAME	"^(.+)-(0|[1-9][0-9]{0,8})((\\.deleted-[0-9a-f]{16})?-stray)?$"
 #define DELETED_SUM	"keep.ms=%010u\n"
-/* The file of a deleted topic, as versions without that checksum write it */
+/* The file of a deleted topic in its form without that checksum */
 #define DELETED_HEAD	"version=[01]\nname=[-._A-Za-z0-9]+\nid=[-_A-Za-z0-9]{22}\n"
 #define DELETED_NUMBER	"(partitions|replication\\.factor|uid|gid|mode|keep\\.ms)=[0-9]+\n"
 #define DELETED_MORE	"config\\.[^=\n]+=[^\n]*\n|(log|end)\\.[0-9]+=[-0-9]+( [-0-9]+)+\n"

@@ -97,7 +97,7 @@ static void read_table(const char *dir, const char *name, struct kb_offset_table
 		qsort(table->rows, table->count, sizeof(*table->rows), by_log);
 }
 
-/* Kafka and older versions write no checksum, and do not update the copy of the log starts. */
+/* Whoever writes checkpoints without a checksum, like Kafka, leaves the copy outdated. */
 static bool trusts_copy(const char *dir, const struct kb_offset_table *starts)
 {
 	struct kb_offset_table points;

@@ -37,7 +37,7 @@ struct kb_offset_row {
  * struct kb_offset_table - a checkpoint file
  * @error: errno if a start ignores the file, which then has no rows; EBADMSG: it is damaged
  * @replaces: errno of the log starts' own file, if the rows are from its copy
- * @summed: it has a checksum, which Kafka and versions up to 0.4.0 do not write
+ * @summed: it has a checksum, which is optional; Kafka writes none
  * @text: holds the names
  * @rows: sorted by topic and partition
  * @count: number of @rows

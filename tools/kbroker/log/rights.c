@@ -95,7 +95,7 @@ static uint32_t read_mark(const char *dir, const char *name, uint32_t *crc)
 	return serial;
 }
 
-/* Without the first mark any file fits. An older version that changes it removes the second. */
+/* Any file fits without the first mark, and also without the second unless @strict. */
 static bool fits_marks(const char *dir, enum kb_rights_file which, uint32_t crc, bool strict)
 {
 	char *name = kb_asprintf("%s.tmp", kb_rights_files[which]);

@@ -19,7 +19,7 @@ extern const char *const kb_rights_marks[KB_RIGHTS_FILES];
 
 /**
  * kb_rights_check() - would a start take the file @which of @dir?
- * @strict: no older version can have changed it
+ * @strict: it must match its mark, even if the second mark is missing
  *
  * Return: 0; ENOENT it is missing; EBADMSG damaged; ESTALE it is well-formed, but not the one that
  * the broker has written last; or the errno of a read.

@@ -120,7 +120,7 @@ static int choose(const struct kb_restoring *r, struct candidates *all)
 
 /* ---- the plan ---- */
 
-/* A description of version 0.6.0 lacks its broker's defaults, so this broker's apply. */
+/* If a description lacks its broker's defaults, this broker's apply. */
 static void add_defaults(const struct kb_restoring *r, struct kb_config_list *configs)
 {
 	static const char *const names[][2] = {

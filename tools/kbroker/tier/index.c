@@ -241,8 +241,8 @@ void kb_tier_index_build(struct kb_tier_index *index)
 }
 
 /*
- * A service of 0.6.0, as after a downgrade, uploads objects without a branch, and does not change
- * the history. Those objects are newer than the history's last branch, and continue it.
+ * A folder can have objects without a branch that are newer than the history's last branch. The
+ * history does not name them, but they continue that branch.
  */
 void kb_tier_index_follow(struct kb_tier_index *index)
 {

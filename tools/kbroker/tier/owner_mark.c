@@ -18,7 +18,7 @@
 #include "tier/json_file.h"
 #include "tier/owner_mark.h"
 
-/* The module, older versions and Kafka ignore the files of a broker that they do not know. */
+/* The module and Kafka ignore the files of a broker that they do not know. */
 #define MARK_FILE	"remote-storage-mark"
 #define MARK_BYTES_MAX	4096
 #define MACHINE_FILE	"/sys/class/dmi/id/product_uuid"

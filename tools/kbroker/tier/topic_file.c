@@ -24,7 +24,7 @@ static char *key_of(const char *tier_id, const char *name, char key[KB_TIER_KEY_
 	return key;
 }
 
-/* These are apart from the configs, which version 0.6.0 would set. */
+/* These are apart from the configs, which are the topic's own. */
 static json_t *encode_defaults(const struct kb_retention *defaults, json_t *configs)
 {
 	json_t *json = json_pack("{s:o, s:o, s:s}",

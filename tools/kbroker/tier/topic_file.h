@@ -20,7 +20,7 @@
 /**
  * struct kb_topic_file - the file "topic"
  * @topic: the topic that last used the folder, with the configs that it sets, and its broker's
- *	defaults of retention, which version 0.6.0 has not saved. Its user and group are this
+ *	defaults of retention, which the file may lack. Its user and group are this
  *	machine's of the same names
  * @user: its user as the file has it, with the name and the number
  * @group: the same for its group

@@ -91,7 +91,7 @@ static const char *state_of(const struct member *member)
 	return kbd_u8(&member->peer[KBROKER_A_PEER_FENCED]) ? "fenced" : member->stopping ? "stopping" : "alive";
 }
 
-/* @observer: the word for one; programs know the first release's, "spare" */
+/* @observer: the word for one; the JSON has "spare" */
 static const char *role_of(const struct kbd_attr *daemon, const char *observer)
 {
 	if (kbd_u8(&daemon[KBD_DAEMON_LEADER]))

@@ -98,7 +98,7 @@ static char *token_of(const char *key)
 	return kb_asprintf(PREFIX "held.%s", key + strlen(PREFIX));
 }
 
-/* Version 0.3.0 leaves the token when it removes a lock that is old. */
+/* A lock that is too old may have been removed by a command that has left its token. */
 static int check_age(struct kb_lock *lock)
 {
 	bool lapsed;

@@ -202,7 +202,7 @@ static int match_partition(struct kb_descent *descent, const struct kb_extents *
 	return err;
 }
 
-/* There is no note if the restore could not write to the place, or was made by version 0.5.0. */
+/* A restore may have left no note, as when it could not write to the place. */
 static int trace(const struct kb_kin *kin, struct kb_descent *descent,
 		 struct kb_buffer *buffer)
 {

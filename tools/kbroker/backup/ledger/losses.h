@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The offsets that a history is known to lack. Each loss has a mark of its own in the place,
- * because a verify does not write the ledger, and version 0.5.0 would drop new members from it.
+ * because a verify does not write the ledger.
  *
  * Functions that return an int return 0 or an error of the store.
  */

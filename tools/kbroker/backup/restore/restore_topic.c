@@ -51,7 +51,7 @@ static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_tar
 	/* Only a topic that is attached gets its tier id (restore_tier.c). */
 	if (!strcmp(config->name, KB_CONFIG_TIER_ID))
 		return true;
-	/* It has no effect, and older versions had another default. */
+	/* It has no effect, and a manifest may have another default for it. */
 	if (!strcmp(config->name, "remote.copy.lag.bytes"))
 		return config->is_default;
 	return strstr(config->name, ".throttled.replicas");
