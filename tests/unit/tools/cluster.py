@@ -195,8 +195,9 @@ def status():
                               message(K.PROGRESS)])
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
-                 "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
-                 "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "orders\t4\t2,3\t1,2,3\t1,2",
+                 "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller\t-\t-",
+                 "2\t[2001:db8::2]:9094\tvoter\t-\t-", "3\t192.0.2.3:9094\tobserver\t-\t-",
+                 "orders\t4\t2,3\t1,2,3\t1,2",
                  "cluster level 10"):
         say(line in lines, f"a line {' '.join(line.split())}", *lines)
     done, _ = exchange("status --json", [STATE, DONE, STATE, DONE], ["cluster", "status", "--json"])
