@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* What /sys says about the loaded module; see module.h. */
+/* The loaded module as /sys shows it; see module.h. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

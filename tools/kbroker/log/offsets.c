@@ -97,7 +97,7 @@ static void read_table(const char *dir, const char *name, struct kb_offset_table
 		qsort(table->rows, table->count, sizeof(*table->rows), by_log);
 }
 
-/* Whoever writes checkpoints without a checksum, like Kafka, leaves the copy outdated. */
+/* A checkpoint without a checksum, as Kafka writes it, leaves the copy of the starts outdated. */
 static bool trusts_copy(const char *dir, const struct kb_offset_table *starts)
 {
 	struct kb_offset_table points;
