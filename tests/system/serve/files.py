@@ -2,6 +2,7 @@
 """Which files of the host can be used inside, with Landlock and without it."""
 import errno
 import re
+import uuid
 from pathlib import Path
 
 from serve_clients import kcat
@@ -27,8 +28,9 @@ def through_hostfs(broker, folder):
     return "contents" in output, left != {"file": "contents"}
 
 
-def reads_utf16(broker, topic, name):
+def reads_utf16(broker, name):
     """The guest's C library needs its own gconv module for this."""
+    topic = uuid.uuid4().hex
     wide = '{"payload": "gr\u00fcn \U0001f511"}\r\n'.encode("utf-16")
     escaped = "".join(f"\\x{byte:02x}" for byte in wide)
     equal(name, broker.sh(f"kbroker -q topic create {topic} && printf '{escaped}' | "
@@ -49,7 +51,7 @@ def without_options():
         equal("the host's files are not there", broker.exec("test", "-e", HOME)[0], 1)
         equal("nor are its programs", broker.exec("python3", "-V")[0], 127)
         equal("a mount of hostfs gives nothing", through_hostfs(broker, "private"), (False, False))
-        reads_utf16(broker, "own", "the command reads UTF-16 without them")
+        reads_utf16(broker, "the command reads UTF-16 without them")
 
 
 def share():
@@ -77,7 +79,7 @@ def host_files():
         equal("HOME is the host's", broker.sh("echo $HOME"), f"{HOME}\n")
         broker.sh("for d in /usr/lib*/gconv /usr/lib/*/gconv; do "
                   "[ ! -d $d ] || mount -t tmpfs empty $d; done")
-        reads_utf16(broker, "host", "the command reads UTF-16 without the host's modules")
+        reads_utf16(broker, "the command reads UTF-16 without the host's modules")
 
 
 def both():
