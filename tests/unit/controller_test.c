@@ -156,6 +156,7 @@ static void lead(int leader)
 }
 
 static const u8 cluster_id[KBD_UUID_SIZE] = { 0xc1 };
+static u32 first_level = KBD_LEVEL;
 
 static void begin(void)
 {
@@ -172,6 +173,7 @@ static void begin(void)
 		group.ctl[i] = kbd_controller_new(&fake_ops, &group.ctl[i], &options);
 	lead(0);
 	kbd_begin(&buf, KBD_INIT);
+	kbd_put_u32(&buf, KBD_A_LEVEL, first_level);
 	nest = kbd_nest(&buf, KBD_A_CLUSTER);
 	kbd_put(&buf, KBROKER_A_CLUSTER_CLUSTER_ID, cluster_id, sizeof(cluster_id));
 	kbd_nest_end(&buf, nest);
@@ -631,59 +633,27 @@ static void test_calls(void)
 	end();
 }
 
-/* What daemons of an older version do not understand is not appended to their log. */
+/* The old daemons of a cluster below the lowest level would not understand new entries. */
 static void test_level(void)
 {
 	struct kbd_buf buf = { 0 };
 	unsigned int entries;
 
+	first_level = KBD_LEVEL_MIN - 1;
 	three();
+	first_level = KBD_LEVEL;
 	entries = group.entries;
-	kbd_begin(&buf, KBD_ELECT);
-	kbd_put_u32(&buf, KBD_A_LEVEL, 1);
-	ask(&buf);
-	expect_eq(group.err, EOPNOTSUPP);
+	pass(20000, NULL);
 	expect_eq(group.entries, entries);
 	kbd_begin(&buf, KBD_UPGRADE);
-	kbd_put_u32(&buf, KBD_A_LEVEL, 1);
+	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL_MIN);
 	ask_done(&buf);
-	expect_eq(group.err, 0);
-	expect_eq(group.epoch, 1);
-	kbd_begin(&buf, KBD_ELECT);
-	kbd_put_u32(&buf, KBD_A_LEVEL, 1);
-	ask_done(&buf);
-	expect_eq(group.err, 0);
-	kbd_begin(&buf, KBD_STATUS);
-	ask_done(&buf);
-	expect_eq(group.epoch, 1);
-	end();
-}
-
-/*
- * At level 0 the controller appends the same entries as the first release, whose daemons
- * must be able to apply them. The number is the hash that its sources computed here.
- */
-static void test_released(void)
-{
-	const struct kbd_partition *part;
-	unsigned int i;
-	u64 hash = 0;
-	s32 first;
-
-	tap_seed(1);
-	part = three();
-	first = part->leader;
-	pass(1000, all);
-	pass(500, (const s32[]){ 1 + first % 3, 1 + (first + 1) % 3, 0 });
-	pass(50, all);
-	ask_isr("logs", 0, part);
-	pass(11000, all);
-	expect_eq(part->leader, first);
-	ask_lost(first, part);
-	pass(1000, all);
-	for (i = 0; i < group.entries; i++)
-		hash = tap_hash(hash, group.entry[i].bytes.data, group.entry[i].bytes.len);
-	expect_eq(hash, 0x57dbd7dba5675eed);
+	expect_eq(group.epoch, KBD_LEVEL_MIN);
+	/* The sessions begin with the raise. */
+	pass(400, NULL);
+	expect_eq(group.entries, entries + 1);
+	pass(200, NULL);
+	expect(kbd_controller_state(group.ctl[0])->brokers.broker[0].fenced);
 	end();
 }
 
@@ -696,14 +666,10 @@ static void crash(s32 id)
 }
 
 /* Broker 3 falls silent, then the other two: these stay eligible. */
-static const struct kbd_partition *outage(u32 level)
+static const struct kbd_partition *outage(void)
 {
 	const struct kbd_partition *part = three();
-	struct kbd_buf buf = { 0 };
 
-	kbd_begin(&buf, KBD_UPGRADE);
-	kbd_put_u32(&buf, KBD_A_LEVEL, level);
-	ask_done(&buf);
 	pass(600, (const s32[]){ 1, 2, 0 });
 	pass(600, NULL);
 	expect_eq(part->elr.count, 2);
@@ -749,7 +715,7 @@ static void test_compare(void)
 
 	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		tap_context("case %u", i);
-		part = outage(KBD_COMPARE_LEVEL);
+		part = outage();
 		for (id = 1; id <= 3; id++)
 			crash(id);
 		for (id = 3; id >= 1; id--) {
@@ -809,7 +775,7 @@ static void test_compare_old_copy(void)
 /* A broker repeats the report of its lost log for each new epoch of the partition. */
 static void test_compare_lost(void)
 {
-	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	const struct kbd_partition *part = outage();
 	s32 id, epoch;
 
 	for (id = 1; id <= 3; id++)
@@ -832,7 +798,7 @@ static void test_compare_lost(void)
 /* With a leader, the other brokers would replace their damaged logs by that one. */
 static void test_compare_all_lost(void)
 {
-	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	const struct kbd_partition *part = outage();
 	s32 id;
 
 	for (id = 1; id <= 3; id++) {
@@ -872,11 +838,7 @@ static void test_lost_leader(void)
 static const struct kbd_partition *power_cut(void)
 {
 	const struct kbd_partition *part = three();
-	struct kbd_buf buf = { 0 };
 
-	kbd_begin(&buf, KBD_UPGRADE);
-	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
-	ask_done(&buf);
 	pass(50, all);
 	pass(600, NULL);
 	expect_eq(part->elr.count, 3);
@@ -907,7 +869,7 @@ static void test_compare_late(void)
 /* The one eligible log may be a snapshot, and the absent broker may have more. */
 static void test_compare_lone(void)
 {
-	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	const struct kbd_partition *part = outage();
 
 	crash(1);
 	crash(3);
@@ -977,7 +939,7 @@ static void test_outdated(void)
 	s32 best;
 
 	for (best = 1; best <= 3; best += 2) {
-		part = outage(KBD_LEVEL);
+		part = outage();
 		/* A machine that continues from a snapshot of its memory has not even restarted. */
 		expect_eq(try_register_copy(1, best == 1 ? 0 : 99, true), 0);
 		beat(1);
@@ -996,42 +958,34 @@ static void test_outdated(void)
 	}
 }
 
-/* A broker that has not crashed leads at once, and below level 5 any eligible one does. */
+/* A broker that has not crashed leads at once. */
 static void test_compare_not(void)
 {
-	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	const struct kbd_partition *part = outage();
 
 	crash(1);
 	beat(2);
 	expect_eq(part->leader, 2);
-	end();
-	part = outage(KBD_COMPARE_LEVEL - 1);
-	crash(1);
-	expect_eq(part->leader, 1);
 	end();
 }
 
 /* Followers learn of it, and keep what they cut off although their high watermarks are old ones. */
 static void test_unclean_epoch(void)
 {
-	const struct kbd_partition *part;
+	const struct kbd_partition *part = outage();
 	struct kbd_buf buf = { 0 };
 	size_t nest;
-	u32 level;
 
-	for (level = KBD_COMPARE_LEVEL - 1; level <= KBD_COMPARE_LEVEL; level++) {
-		part = outage(level);
-		crash(3);
-		kbd_begin(&buf, KBD_ELECT);
-		kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
-		nest = kbd_nest(&buf, KBD_A_REPLICA);
-		kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, "logs");
-		kbd_nest_end(&buf, nest);
-		ask_done(&buf);
-		expect_eq(part->leader, 3);
-		expect_eq(part->unclean_epoch, (level == KBD_COMPARE_LEVEL) * part->leader_epoch);
-		end();
-	}
+	crash(3);
+	kbd_begin(&buf, KBD_ELECT);
+	kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, "logs");
+	kbd_nest_end(&buf, nest);
+	ask_done(&buf);
+	expect_eq(part->leader, 3);
+	expect_eq(part->unclean_epoch, part->leader_epoch);
+	end();
 }
 
 /* The last broker to return may have lost its log, so the first ones must stay eligible. */
@@ -1082,9 +1036,8 @@ const struct tap_case controller_cases[] = {
 	{ "controller: one log alone waits for the other eligible one", test_compare_lone },
 	{ "controller: a log that is proved to be old does not count", test_compare_needs },
 	{ "controller: an old copy leads only by an unclean election", test_outdated },
-	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
-	{ "controller: from level 5 on a partition remembers its last unclean election", test_unclean_epoch },
-	{ "controller: new attributes need a new level", test_level },
-	{ "controller: level 0 has the entries of the first release", test_released },
+	{ "controller: it does not wait without a crash", test_compare_not },
+	{ "controller: a partition remembers its last unclean election", test_unclean_epoch },
+	{ "controller: below the lowest level it decides nothing by itself", test_level },
 	{ NULL, NULL }
 };

@@ -534,7 +534,7 @@ static void begin_uneven(void)
 	begin(KBD_GOALS_LEVEL - 1, 3);
 	create("t", 12, 3, NULL);
 	expect_eq(GOAL(KBD_TO_REBALANCE), EOPNOTSUPP);
-	set_level(KBD_UPGRADE, KBD_GOALS_LEVEL);
+	set_level(KBD_UPGRADE, KBD_LEVEL);
 	boot(4, "");
 }
 
@@ -1540,15 +1540,6 @@ static void fitful_disk(void)
 	end();
 }
 
-static void old_level(void)
-{
-	begin(KBD_CONDITION_LEVEL - 1, 3);
-	create("t", 3, 3, NULL);
-	w.ill[1].broken = true;
-	expect(rests(30) && !FOUND(0));
-	end();
-}
-
 static void fall_ill(s32 id)
 {
 	const struct ailments kinds[8] = {
@@ -1634,7 +1625,6 @@ const struct tap_case goals_cases[] = {
 	{ "sick: a link that is slow both ways names only its node", slow_link },
 	{ "sick: the disks of a busy topic are not slow", busy_topic },
 	{ "sick: a disk that fails now and then stays out", fitful_disk },
-	{ "sick: a cluster below level 8 has no verdicts", old_level },
 	{ "sick: random sicknesses spare healthy nodes, and leave no trace", epidemic },
 	{ "history: other entries and damaged snapshots are noticed", history },
 	{ }

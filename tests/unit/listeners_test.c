@@ -235,22 +235,6 @@ static void other_configs(void)
 	expect(judged(FIRST(), FIRST(), "super.users", "User:b ; User:a;", NULL));
 }
 
-static void older_level(void)
-{
-	struct kbd_buf all = { 0 }, old = { 0 }, copy = { 0 };
-
-	put_listeners(&all, FIRST(CERTIFIED, .rules = 7));
-	put_config(&all, "super.users", "User:a");
-	put_listeners(&old, LIST({ "0.0.0.0", 9092, CERTIFIED }));
-	kbd_listeners_copy(&copy, &all, KBD_RIGHTS_LEVEL);
-	expect(kbd_buf_equal(&copy, &all));
-	kbd_listeners_copy(&copy, &all, KBD_RIGHTS_LEVEL - 1);
-	expect(kbd_buf_equal(&copy, &old));
-	kbd_buf_free(&all);
-	kbd_buf_free(&old);
-	kbd_buf_free(&copy);
-}
-
 const struct tap_case listeners_cases[] = {
 	{ "listeners: those with the same name and protocol belong together", with_names },
 	{ "listeners: without names the port and the network decide", without_names },
@@ -259,6 +243,5 @@ const struct tap_case listeners_cases[] = {
 	{ "listeners: the state takes a broker's report, and snapshots keep it", stored },
 	{ "listeners: a broker that asks for other credentials is a problem", other_logins },
 	{ "listeners: so is one with other configs for access", other_configs },
-	{ "listeners: a cluster below level 8 gets the report that it knows", older_level },
 	{ }
 };

@@ -650,7 +650,7 @@ static void simulate(void)
 		start_daemon(i);
 	kbd_controller_lead(w.ctl[0], true, w.now);
 	kbd_begin(&init, KBD_INIT);
-	kbd_put_u32(&init, KBD_A_LEVEL, KBD_GOALS_LEVEL);
+	kbd_put_u32(&init, KBD_A_LEVEL, KBD_LEVEL);
 	nest = kbd_nest(&init, KBD_A_CLUSTER);
 	kbd_put(&init, KBROKER_A_CLUSTER_CLUSTER_ID, cluster_id, KBD_UUID_SIZE);
 	kbd_nest_end(&init, nest);

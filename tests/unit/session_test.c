@@ -259,10 +259,8 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.epoch = kbd_u64(&attr);
 			node.partial = false;
 		}
-		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_PARTIAL) {
-			expect(node.kernel.level >= 10);
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_PARTIAL)
 			node.partial = true;
-		}
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_CONTROLLER)
 			node.told_controller = kbd_u32(&attr);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_METADATA_OFFSET)
@@ -275,10 +273,8 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.fenced = kbd_u8(&attr);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_AGREED_LEVEL)
 			node.level = kbd_u32(&attr);
-		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_LACKS_TOPICS) {
-			expect(node.kernel.level >= 2);
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_LACKS_TOPICS)
 			node.lacks = kbd_u8(&attr);
-		}
 		if (what == KBD_TELL_ANSWER && attr.type == KBROKER_A_REQUEST_ERROR)
 			node.answer = kbd_u32(&attr);
 		if (what != KBD_TELL_REPLICAS)
@@ -428,7 +424,7 @@ static const struct kbd_broker *broker(void)
 	return &kbd_controller_state(node.ctl)->brokers.broker[0];
 }
 
-static void begin(void)
+static void create_cluster(u32 level)
 {
 	static const struct kbd_endpoint endpoint = { .address = "10.0.0.1", .port = 9092 };
 	struct kbd_buf buf = { 0 };
@@ -441,13 +437,14 @@ static void begin(void)
 	node.controller = 7;
 	node.kernel.id = 7;
 	node.kernel.previous = -1;
-	node.kernel.level = 1;
+	node.kernel.level = KBD_MODULE_LEVEL;
 	node.kernel.cluster_id[0] = 0xc1;
 	node.kernel.incarnation[0] = 1;
 	node.ctl = kbd_controller_new(&controller_ops, NULL, NULL);
 	node.session = kbd_session_new(&session_ops, NULL, node.ctl, &endpoint);
 	kbd_controller_lead(node.ctl, true, node.now);
 	kbd_begin(&buf, KBD_INIT);
+	kbd_put_u32(&buf, KBD_A_LEVEL, level);
 	nest = kbd_nest(&buf, KBD_A_CLUSTER);
 	kbd_put(&buf, KBROKER_A_CLUSTER_CLUSTER_ID, node.kernel.cluster_id, KBD_UUID_SIZE);
 	kbd_nest_end(&buf, nest);
@@ -458,6 +455,11 @@ static void begin(void)
 	expect_eq(node.told, 0);
 	expect_eq(kbd_controller_state(node.ctl)->brokers.count, 0);
 	node.there = true;
+}
+
+static void begin(void)
+{
+	create_cluster(KBD_LEVEL);
 	pass(500);
 	expect_eq(node.epoch, broker()->epoch);
 	expect(!broker()->fenced && !node.fenced);
@@ -491,10 +493,10 @@ static void test_topics(void)
 	pass(500);
 	expect_eq(node.answer, 0);
 	expect_eq(node.leader, 7);
-	/* nothing changes: nothing is told */
-	told = node.told;
+	/* nothing changes: the kernel is only told that it is up to date */
+	told = node.told - node.confirmed;
 	pass(1000);
-	expect_eq(node.told, told);
+	expect_eq(node.told - node.confirmed, told);
 	/* heartbeats say that the disk is full */
 	expect_eq(node.full, 0);
 	node.kernel.full = true;
@@ -733,49 +735,27 @@ static void put_config(struct kbd_buf *buf, const char *name, const char *value)
 	kbd_nest_end(buf, nest);
 }
 
-static void upgrade_to(u32 level)
+/* A broker is registered only if the cluster and its module both have the lowest level. */
+static void test_agreed_level(void)
 {
 	struct kbd_buf buf = { 0 };
 
+	create_cluster(KBD_LEVEL_MIN - 1);
+	pass(5000);
+	expect_eq(kbd_controller_state(node.ctl)->brokers.count, 0);
+	expect_eq(node.epoch, -1);
 	kbd_begin(&buf, KBD_UPGRADE);
-	kbd_put_u32(&buf, KBD_A_LEVEL, level);
+	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL_MIN);
 	say(&buf);
 	pass(500);
-	expect_eq(kbd_controller_state(node.ctl)->level, level);
-}
-
-static void upgrade(void)
-{
-	upgrade_to(1);
-}
-
-/* From level 2 on the kernel is told the level, and may have compacted topics. */
-static void test_agreed_level(void)
-{
-	begin();
-	node.kernel.level = 2;
-	node.kernel.incarnation[0]++;
-	pass(5000);
-	upgrade();
-	expect_eq(node.level, 0);
-	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 0);
-	put_config(&node.request, "cleanup.policy", "compact");
-	pass(500);
-	expect_eq(node.answer, EOPNOTSUPP);
-	upgrade_to(2);
-	expect_eq(node.level, 2);
-	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
-	put_config(&node.request, "cleanup.policy", "compact");
-	pass(500);
-	expect_eq(node.answer, 0);
-	/* it forgets the level when it restarts, and this one the topic, too */
+	expect_eq(node.epoch, broker()->epoch);
+	expect_eq(node.level, KBD_LEVEL_MIN);
+	/* The kernel forgets the level when it restarts. */
 	node.level = 0;
-	node.topic = false;
 	node.kernel.incarnation[0]++;
 	pass(5000);
-	expect_eq(node.level, 2);
-	/* a broker with an older module would delete what is to be compacted: it takes no part */
-	node.kernel.level = 1;
+	expect_eq(node.level, KBD_LEVEL_MIN);
+	node.kernel.level = KBD_LEVEL_MIN - 1;
 	node.kernel.incarnation[0]++;
 	node.told = 0;
 	pass(20000);
@@ -790,7 +770,6 @@ static void test_partial(void)
 	begin();
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	pass(500);
-	node.kernel.level = 10;
 	node.topic = false;
 	node.kernel.incarnation[0]++;
 	pass(5000);
@@ -817,18 +796,10 @@ static void ask_entries(unsigned int first, unsigned int count, const char *valu
 	pass(500);
 }
 
-/* From level 3 on the kernel gets entries: all of them after a start, and then what changes. */
+/* The kernel gets entries: all of them after a start, and then what changes. */
 static void test_entries(void)
 {
 	begin();
-	node.kernel.level = 3;
-	node.kernel.incarnation[0]++;
-	pass(5000);
-	upgrade_to(2);
-	ask_entries(1, 1, "x");
-	expect_eq(node.answer, EOPNOTSUPP);
-	expect_eq(node.entry_sets, 0);
-	upgrade_to(3);
 	expect_eq(node.entry_sets, 1);
 	expect(node.had.index && !node.had.count);
 	ask_entries(1, 2000, "some value");
@@ -866,43 +837,10 @@ static void test_entries(void)
 	end();
 }
 
-/* Brokers of the first release would refuse a topic for a config that they do not know. */
-static void test_new_config(void)
-{
-	begin();
-	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 0);
-	put_config(&node.request, "compression.type", "gzip");
-	pass(500);
-	expect_eq(node.answer, EOPNOTSUPP);
-	expect_eq(kbd_controller_state(node.ctl)->topics, 0);
-	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
-	put_config(&node.request, "compression.type", "producer");
-	pass(500);
-	expect_eq(node.answer, 0);
-	upgrade();
-	request(KBROKER_REQUEST_KIND_TOPIC_SET, 1);
-	put_config(&node.request, "odd", "1");
-	pass(500);
-	expect_eq(node.answer, 0);
-	/* an older module is not told of it */
-	node.odd = true;
-	node.kernel.level = 0;
-	node.kernel.incarnation[0]++;
-	pass(5000);
-	request(KBROKER_REQUEST_KIND_TOPIC_SET, 1);
-	put_config(&node.request, "odd", "2");
-	put_config(&node.request, "min.insync.replicas", "1");
-	pass(5000);
-	expect_eq(node.answer, 0);
-	expect(node.has_min && !node.refused);
-	end();
-}
-
 /* What all brokers have by default is sent to the kernel before the request is answered. */
 static void test_defaults(void)
 {
 	begin();
-	upgrade();
 	request(KBROKER_REQUEST_KIND_BROKER_SET, 0);
 	put_config(&node.request, "log.retention.ms", "1000");
 	pass(500);
@@ -918,29 +856,6 @@ static void test_defaults(void)
 	end();
 }
 
-/* A module of level 6 would delete the records that retention keeps for groups, so it takes no part at level 7. */
-static void test_older_module(void)
-{
-	begin();
-	node.kernel.level = 7;
-	node.kernel.incarnation[0]++;
-	pass(5000);
-	upgrade_to(7);
-	request(KBROKER_REQUEST_KIND_BROKER_SET, 0);
-	put_config(&node.request, "log.retention.ms", "1000");
-	put_config(&node.request, "num.replica.fetchers", "2");
-	pass(500);
-	expect_eq(node.answer, 0);
-	expect_eq(node.default_configs, 2);
-	node.kernel.level = 6;
-	node.kernel.incarnation[0]++;
-	node.told = 0;
-	pass(20000);
-	expect_eq(node.told, 0);
-	expect(broker()->fenced);
-	end();
-}
-
 /*
  * A config that the kernel does not know, for example of a newer version, keeps neither the
  * topic away nor the configs that elections count on, nor answers for ever.
@@ -950,7 +865,6 @@ static void test_odd(void)
 	unsigned int i;
 
 	begin();
-	upgrade();
 	node.odd = true;
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	put_config(&node.request, "odd", "1");
@@ -987,13 +901,11 @@ static void pass_refusing(unsigned int ms)
 static void test_lacking(void)
 {
 	begin();
-	node.kernel.level = 2;
 	node.kernel.incarnation[0]++;
 	/* as an earlier daemon has left it */
 	node.lacks = true;
 	pass(5000);
 	expect(!node.lacks);
-	upgrade();
 	node.refuses = true;
 	node.refuse = KBD_TELL_TOPIC_NEW;
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
@@ -1021,7 +933,6 @@ static void test_refuses_on(void)
 	unsigned int looks;
 
 	begin();
-	upgrade();
 	node.odd = true;
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	put_config(&node.request, "odd", "1");
@@ -1067,23 +978,18 @@ static void test_one_changes(void)
 	end();
 }
 
-/* From level 1 on a new minimum is a new state of the partition, and the kernel gets it with that. */
+/* A new minimum is a new state of the partition, and the kernel gets it with that. */
 static void test_minimum(void)
 {
-	unsigned int level;
-
 	begin();
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	pass(500);
-	for (level = 0; level < 2; level++) {
-		expect_eq(node.min_isr, 0);
-		request(KBROKER_REQUEST_KIND_TOPIC_SET, 1);
-		put_config(&node.request, "min.insync.replicas", level ? "3" : "2");
-		pass(500);
-		expect_eq(node.answer, 0);
-		expect_eq(node.min_isr, level ? 3 : 0);
-		upgrade();
-	}
+	expect_eq(node.min_isr, 1);
+	request(KBROKER_REQUEST_KIND_TOPIC_SET, 1);
+	put_config(&node.request, "min.insync.replicas", "3");
+	pass(500);
+	expect_eq(node.answer, 0);
+	expect_eq(node.min_isr, 3);
 	end();
 }
 
@@ -1219,7 +1125,7 @@ static void want_isr(u64 id, u32 number, s32 epoch)
 }
 
 /*
- * From level 2 on, changes of in-sync sets that are listed together are one message. The kernel ends
+ * Changes of in-sync sets that are listed together are one message. The kernel ends
  * those that a newer partition epoch has overtaken, and gets answers to the others.
  */
 static void test_isrs(void)
@@ -1229,10 +1135,6 @@ static void test_isrs(void)
 	u64 last;
 
 	begin();
-	node.kernel.level = 2;
-	node.kernel.incarnation[0]++;
-	pass(5000);
-	upgrade_to(2);
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	kbd_put_u32(&node.request, KBROKER_A_REQUEST_PARTITIONS, 20);
 	pass(500);
@@ -1326,7 +1228,6 @@ static void test_deleted(void)
 	const struct kbd_state *state;
 
 	begin();
-	upgrade();
 	state = kbd_controller_state(node.ctl);
 	node.keeps = true;
 	make_and_delete();
@@ -1354,23 +1255,6 @@ static void test_deleted(void)
 	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	pass(500);
 	delete_now();
-	end();
-}
-
-/* A module of the first release would count empty logs: it does not hear of a topic that came back. */
-static void test_undeleted_old(void)
-{
-	begin();
-	upgrade();
-	node.keeps = true;
-	make_and_delete();
-	node.kernel.level = 0;
-	node.kernel.incarnation[0] = 2;
-	pass(1000);
-	request(KBROKER_REQUEST_KIND_TOPIC_UNDEL, 0);
-	pass(1000);
-	expect_eq(kbd_controller_state(node.ctl)->topics, 1);
-	expect(!node.topic);
 	end();
 }
 
@@ -1416,13 +1300,9 @@ static void test_controller(void)
 	node.swallows = false;
 	kbd_buf_free(&buf);
 	pass(500);
-	/* only a module of level 5 accepts the voters, and hears of each new one */
+	/* the kernel hears of each new voter */
 	kbd_set_add(&node.voters, 7);
 	pass(100);
-	expect_eq(node.told_voters, 0);
-	node.kernel.level = 5;
-	node.kernel.incarnation[0] = 3;
-	pass(1000);
 	expect_eq(node.told_voters, 1);
 	kbd_set_add(&node.voters, 3);
 	pass(100);
@@ -1435,13 +1315,6 @@ static void test_controller(void)
 	expect_eq(node.told_controller, 7);
 	node.controller = 7;
 	pass(100);
-	/* the first release of the module */
-	node.kernel.level = 0;
-	node.kernel.incarnation[0] = 2;
-	pass(1000);
-	node.controller = 3;
-	pass(1000);
-	expect_eq(node.told_controller, 7);
 	end();
 }
 
@@ -1455,9 +1328,6 @@ static unsigned int confirmations(unsigned int ms)
 static void test_confirmed(void)
 {
 	begin();
-	expect_eq(confirmations(3000), 0);
-	node.kernel.level = KBD_RIGHTS_LEVEL;
-	node.kernel.incarnation[0] = 2;
 	pass(1000);
 	expect_eq(confirmations(5000), 5);
 	node.deaf = true;
@@ -1483,9 +1353,7 @@ const struct tap_case session_cases[] = {
 	{ "session: what was refused is told anew", test_refused },
 	{ "session: what the kernel refuses to lead gets another leader", test_unled },
 	{ "session: configs of all brokers", test_defaults },
-	{ "session: a module of level 6 in a cluster of level 7", test_older_module },
-	{ "session: new configs wait for the level of the cluster", test_new_config },
-	{ "session: compaction waits for all kernels", test_agreed_level },
+	{ "session: no broker is registered below the lowest level", test_agreed_level },
 	{ "session: clients wait for the first whole state", test_partial },
 	{ "session: entries reach the kernel, once", test_entries },
 	{ "session: an unknown config keeps nothing else away", test_odd },
@@ -1500,7 +1368,6 @@ const struct tap_case session_cases[] = {
 	{ "session: changes of in-sync sets are asked for together", test_isrs },
 	{ "session: a broker that starts again is another", test_restart },
 	{ "session: what the kernel has kept of deleted topics is known", test_deleted },
-	{ "session: an old module makes no empty logs of what was deleted", test_undeleted_old },
 	{ "session: the kernel knows the controller, and when there is none", test_controller },
 	{ NULL, NULL }
 };

@@ -709,7 +709,6 @@ static void test_isrs(void)
 		kbd_nest_end(&buf, nest);
 	}
 	expect_eq(kbd_decode(&msg, buf.data, buf.len, why), 0);
-	expect_eq(msg.level, 2);
 	run(&world, &buf);
 	expect_eq(world.result.err, 0);
 	for (i = 0; i < 9; i++) {
@@ -877,7 +876,6 @@ static void test_refusals(void)
 	end(&world);
 }
 
-/* Ask for partitions as a broker's session does. */
 static struct kbd_topic *place(struct world *world, const char *name, u32 partitions, u16 factor)
 {
 	struct kbd_topic *topic = kbd_topic_find(world->state, name);
@@ -887,19 +885,18 @@ static struct kbd_topic *place(struct world *world, const char *name, u32 partit
 		   name, partitions, factor);
 	if (topic)
 		kbd_put(&buf, KBROKER_A_REQUEST_TOPIC_ID, topic->id, KBD_UUID_SIZE);
-	kbd_assign_inactive(world->state, &buf);
 	run(world, &buf);
 	kbd_buf_free(&buf);
 	return world->result.err ? NULL : kbd_topic_find(world->state, name);
 }
 
-static void place_inactive(u32 level)
+static void test_place_inactive(void)
 {
 	unsigned int preferred = 0, i;
 	struct kbd_topic *topic;
 	struct world world;
 
-	begin_at(&world, level);
+	begin(&world);
 	for (i = 1; i <= 5; i++)
 		start(&world, i, 0, -1);
 	for (i = 3; i <= 5; i++)
@@ -921,7 +918,7 @@ static void place_inactive(u32 level)
 
 		expect(part->replicas.count == 3 && kbd_set_has(&part->replicas, 3));
 		expect(part->isr.count == 2 && !kbd_set_has(&part->isr, 3) && part->min_isr == 2);
-		expect_eq(part->flags, level < KBD_FILL_LEVEL ? KBD_PART_PINNED : 0);
+		expect_eq(part->flags, 0);
 		preferred += part->replicas.id[0] == 3;
 	}
 	expect_eq(preferred, 2);
@@ -932,12 +929,6 @@ static void place_inactive(u32 level)
 	for (i = 0; topic && i < 6; i++)
 		expect_eq(topic->partition[i].leader, KBD_NO_BROKER);
 	end(&world);
-}
-
-static void test_place_inactive(void)
-{
-	place_inactive(KBD_FILL_LEVEL - 1);
-	place_inactive(KBD_LEVEL);
 }
 
 /* ---- deleted topics ---- */
@@ -1361,8 +1352,6 @@ static void test_recover_missing(void)
 static void test_undelete_level(void)
 {
 	struct kbd_buf buf = { 0 };
-	struct kbd_message msg;
-	char why[KBD_WHY_SIZE];
 	struct world world;
 
 	begin_at(&world, 0);
@@ -1375,8 +1364,6 @@ static void test_undelete_level(void)
 	make_topic(&buf, KBROKER_REQUEST_KIND_TOPIC_UNDEL, "logs", 0, 0);
 	run(&world, &buf);
 	expect_refused(&world, EINVAL, "only a broker may send this request");
-	expect_eq(kbd_decode(&msg, buf.data, buf.len, why), 0);
-	expect_eq(msg.level, 1);
 	kbd_buf_free(&buf);
 	end(&world);
 }
@@ -1543,25 +1530,6 @@ static void test_offsets(void)
 		kbd_buf_free(&buf);
 		end(&world);
 	}
-	expect_eq(kbd_config_level("cleanup.policy", "delete"), 0);
-	expect_eq(kbd_config_level("cleanup.policy", "compact,delete"), 2);
-	expect_eq(kbd_config_level("compression.type", "gzip"), 1);
-	expect_eq(kbd_config_level("delete.retention.ms", "1"), 1);
-	expect_eq(kbd_config_level("cleanup.policy", ""), 5);
-	expect_eq(kbd_config_level("log.cleanup.policy", ""), 5);
-	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
-	expect_eq(kbd_config_level("group.consumer.max.session.timeout.ms", "5"), 8);
-	expect_eq(kbd_config_level("group.consumer.min.heartbeat.interval.ms", "5"), 8);
-	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
-	expect_eq(kbd_config_level("group.share.drain.timeout.ms", "5"), 7);
-	expect_eq(kbd_config_level("remote.storage.enable", "true"), 9);
-	expect_eq(kbd_config_level("remote.storage.enable", "false"), 1);
-	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
-	expect_eq(kbd_config_level("delete.records.compacted.enable", "true"), 9);
-	expect_eq(kbd_config_level("transaction.strict.end.enable", NULL), 9);
-	expect_eq(kbd_config_level("dead.letter.source", "jobs"), 8);
-	expect_eq(kbd_config_level("retention.hold.groups", "g"), 7);
-	expect_eq(kbd_config_level("retention.hold.max.ms", NULL), 7);
 }
 
 static void set_default(struct world *world, const char *name, const char *value)

@@ -125,14 +125,18 @@ static struct kbd_call *call_find(struct kbd_daemon *daemon, u64 id)
 	return call;
 }
 
-/* The removal of a daemon may fail to be committed, and its broker may then register again. */
-static void note_registration(struct kbd_daemon *daemon, const void *data, size_t len)
+static bool is_refusal(const void *answer, size_t len)
 {
 	struct kbd_message msg;
 	char why[KBD_WHY_SIZE];
 
-	if (!kbd_decode(&msg, data, len, why) && !kbd_u32(&msg.attr[KBD_A_ERROR]) &&
-	    kbd_marker_is_set(daemon->conf.dir, KBD_LEFT))
+	return kbd_decode(&msg, answer, len, why) || kbd_u32(&msg.attr[KBD_A_ERROR]);
+}
+
+/* The removal of a daemon may fail to be committed, and its broker may then register again. */
+static void note_registration(struct kbd_daemon *daemon, const void *data, size_t len)
+{
+	if (!is_refusal(data, len) && kbd_marker_is_set(daemon->conf.dir, KBD_LEFT))
 		kbd_marker_clear(daemon->conf.dir, KBD_LEFT);
 }
 
@@ -157,6 +161,8 @@ void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t
 	kbd_copy(&buf, data, len);
 	if (daemon->leads && call->kind == KBD_STATUS)
 		kbd_members_put(daemon, &buf);
+	if (call->kind == KBD_STATUS && !call->passed && !is_refusal(data, len))
+		kbd_level_explain(daemon, &buf);
 	if (daemon->leads && call->kind == KBD_HEARTBEAT)
 		kbd_checkup_put_probe(daemon, &buf);
 	if (call->conn)
@@ -211,7 +217,14 @@ static void answer_outcast(struct kbd_daemon *daemon, u64 id)
 	kbd_calls_refuse(daemon, id, 0, NULL);
 }
 
-/* Return: false if the request has to wait, for the next controller or for the brokers' reports. */
+/* Only these requests are served while the cluster is being created, or its level is too low. */
+static bool needs_no_state(const struct kbd_message *msg)
+{
+	return msg->kind == KBD_STATUS || msg->kind == KBD_UPGRADE ||
+	       (msg->kind == KBD_HEARTBEAT && msg->attr[KBD_A_EPOCH].data);
+}
+
+/* Return: false if the request has to wait, for a controller, the level or the brokers' reports. */
 static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len)
 {
 	struct kbd_message msg;
@@ -219,6 +232,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 
 	if (kbd_decode(&msg, data, len, why))
 		kbd_calls_refuse(daemon, id, EPROTO, why);
+	else if (!kbd_daemon_is_usable(daemon) && !needs_no_state(&msg))
+		return false;
 	else if (msg.kind == KBD_JOIN)
 		kbd_members_join(daemon, id, &msg);
 	else if (msg.kind == KBD_LEAVE)
@@ -226,7 +241,7 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 	else if (msg.kind == KBD_HANDOVER)
 		return kbd_members_hand_over(daemon, id, &msg);
 	else if (msg.kind == KBD_UPGRADE)
-		kbd_members_upgrade(daemon, id);
+		kbd_level_upgrade(daemon, id);
 	else if (msg.kind == KBD_STATUS && kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ)
 		answer_outcast(daemon, id);
 	else if (msg.kind == KBD_STATUS && msg.attr[KBD_A_INDEX].data)
@@ -536,6 +551,8 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 		daemon->refusal_ms = uv_now(&daemon->loop);
 	}
 	kbd_generations_heard(daemon->generations, &msg);
+	if (call && call->kind == KBD_HEARTBEAT)
+		kbd_level_heard(daemon, &msg);
 	if (msg.attr[KBD_A_PROBE].data)
 		kbd_reach_probe(daemon->reach, kbd_u64(&msg.attr[KBD_A_PROBE]));
 	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))
@@ -691,6 +708,9 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 	else if (call->sent)
 		kbd_calls_refuse(daemon, call->id, ETIMEDOUT,
 				 "the controller has not answered; the request may still succeed");
+	else if (daemon->leads && !kbd_daemon_is_usable(daemon))
+		kbd_calls_refuse(daemon, call->id, EAGAIN,
+				 "the cluster is not ready yet: see 'kbroker cluster status'");
 	else if (daemon->leads)
 		kbd_calls_refuse(daemon, call->id, EAGAIN,
 				 "no other daemon has taken over as the controller; try again");

@@ -127,8 +127,8 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 		fits = number(value, 1, &n);
 		conf->nat = n;
 	} else if (!strcmp(key, "level")) {
-		fits = number(value, KBD_LEVEL, &n);
-		conf->level = n;
+		/* Stored files may have this key, which has no effect. */
+		fits = true;
 	} else if (!strcmp(key, "bootstrap") || !strcmp(key, "witness")) {
 		fits = number(value, 1, &n);
 		if (*key == 'b')
@@ -249,7 +249,6 @@ int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 
 	memset(conf, 0, sizeof(*conf));
 	conf->self.id = -1;
-	conf->level = KBD_LEVEL;
 	if (!text(dir, conf->dir, sizeof(conf->dir)))
 		return refuse(why, -ENAMETOOLONG, "the path of the directory is too long");
 	err = take_defaults(conf, why);

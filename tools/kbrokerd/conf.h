@@ -29,7 +29,6 @@
  * @listen: "ADDRESS:PORT" where other daemons connect
  * @join: address of a daemon to join through, "" none
  * @bootstrap: this daemon creates the cluster
- * @level: feature level of the cluster that this daemon creates
  * @endpoint: broker.address, broker.port, broker.host, broker.host.port, rack
  * @nat: the local address of an accepted connection is of no use to other nodes
  * @session_ms: session.timeout.ms, 0 for the default
@@ -45,7 +44,6 @@ struct kbd_conf {
 	char listen[KBD_DAEMON_ADDRESS_MAX + 1];
 	char join[KBD_DAEMON_ADDRESS_MAX + 1];
 	bool bootstrap;
-	u32 level;
 	struct kbd_endpoint endpoint;
 	bool nat;
 	unsigned int session_ms;

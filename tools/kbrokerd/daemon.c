@@ -142,31 +142,20 @@ static int raft_restore_state(void *arg, const void *data, size_t len)
 	return err;
 }
 
-/*
- * Append the first entry of a new cluster, which has the cluster's id, and a feature level that the kernel's
- * module supports.
- */
+/* Append the first entry of a new cluster, which has the cluster's id and level. */
 static void begin_cluster(struct kbd_daemon *daemon)
 {
-	int supported = kbd_members_level(daemon);
 	static const u8 none[KBD_UUID_SIZE];
-	u32 level = daemon->conf.level;
 	struct kbd_buf buf = { 0 };
 	size_t nest;
 
-	if (supported == -EAGAIN)
-		return;
-	daemon->begun = true;
 	if (memcmp(kbd_controller_state(daemon->ctl)->cluster_id, none, sizeof(none)))
 		return;
-	if (supported > 0 && level > (u32)supported)
-		level = supported;
 	kbd_begin(&buf, KBD_INIT);
 	nest = kbd_nest(&buf, KBD_A_CLUSTER);
 	kbd_put(&buf, KBROKER_A_CLUSTER_CLUSTER_ID, daemon->conf.self.cluster, KBD_UUID_SIZE);
 	kbd_nest_end(&buf, nest);
-	if (level)
-		kbd_put_u32(&buf, KBD_A_LEVEL, level);
+	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
 	kbd_raft_propose(daemon->raft, buf.data, buf.len, ~0ULL);
 	kbd_buf_free(&buf);
 }
@@ -178,8 +167,7 @@ static void raft_lead(void *arg, bool leads)
 	kbd_log(leads ? "this daemon is now the controller" : "this daemon is no longer the controller");
 	daemon->leads = leads;
 	daemon->leads_ms = now(daemon);
-	daemon->raising = 0;
-	daemon->begun = false;
+	daemon->level.raising = 0;
 	kbd_controller_lead(daemon->ctl, leads, now(daemon));
 	if (leads && !daemon->stopping)
 		begin_cluster(daemon);
@@ -191,6 +179,11 @@ bool kbd_daemon_leads(struct kbd_daemon *daemon)
 	const char *address;
 
 	return daemon->leads && kbd_raft_leader(daemon->raft, &address) == daemon->conf.self.id;
+}
+
+bool kbd_daemon_is_usable(const struct kbd_daemon *daemon)
+{
+	return kbd_state_is_usable(kbd_controller_state(daemon->ctl));
 }
 
 static void raft_silent(void *arg, s32 id, u64 silent_ms)
@@ -953,10 +946,9 @@ static void ticked(uv_timer_t *timer)
 	kbd_discovery_tick(daemon->discovery);
 	kbd_calls_tick(daemon);
 	kbd_members_tick(daemon);
+	kbd_level_tick(daemon);
 	kbd_retreat_tick(daemon);
 	kbd_publish_tick(daemon);
-	if (daemon->leads && !daemon->begun && !daemon->stopping)
-		begin_cluster(daemon);
 	daemon->news = true;
 }
 

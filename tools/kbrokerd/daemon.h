@@ -16,6 +16,7 @@
 #include "kbrokerd/raft/raft.h"
 #include "kbrokerd/raft/transport.h"
 #include "kbrokerd/state/encode.h"
+#include "level.h"
 #include "tls.h"
 
 struct kbd_broker_links;
@@ -42,7 +43,7 @@ struct kbd_reach;
  * @rack: its rack, or "" if it has reported none
  * @probed: id of its last completed probe of the brokers (reach.h)
  * @unreached: a broker to which it cannot connect, or KBD_NO_BROKER
- * @condition: its condition, which is empty below level 8
+ * @condition: its condition
  * @at_ms: time of the report
  */
 struct kbd_report {
@@ -94,7 +95,6 @@ struct kbd_report {
  * @member: this daemon is a member of its cluster, or creates it
  * @leads: this daemon is the controller
  * @leads_ms: when @leads last changed
- * @begun: this controller has made sure that the cluster's log has its first entry
  * @stopping: the daemon is stopping
  * @exit_code: exit code of the process
  * @unauthenticated: accepted connections that are not authenticated yet, oldest first
@@ -116,10 +116,10 @@ struct kbd_report {
  * @change: the member that is being added or removed, or NULL
  * @promoted: the member whose role change was started last
  * @promoted_ms: earliest time of the next role change
- * @raising: feature level to which this controller is upgrading the cluster, or 0
+ * @level: the progress of a raise of the cluster's level
  * @n_reports: number of @reports
- * @reports: feature levels that the daemons reported to this controller
- * @reported_to: the controller to which this daemon last reported its level
+ * @reports: what the daemons have reported to this controller
+ * @reported_to: the controller to which this daemon last reported
  * @reported_ms: time of that report
  * @reported_probe: id of the broker probe in that report
  * @fresh: the daemon has just joined with a new life number, so it has no earlier votes or entries
@@ -167,7 +167,6 @@ struct kbd_daemon {
 	bool member;
 	bool leads;
 	u64 leads_ms;
-	bool begun;
 	bool stopping;
 	int exit_code;
 	struct kbd_unauthenticated *unauthenticated;
@@ -189,7 +188,7 @@ struct kbd_daemon {
 	struct kbd_change *change;
 	s32 promoted;
 	u64 promoted_ms;
-	u32 raising;
+	struct kbd_level level;
 	unsigned int n_reports;
 	struct kbd_report reports[KBD_REPORTS_MAX];
 	s32 reported_to;
@@ -223,6 +222,8 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 
 /** kbd_daemon_leads() - whether this daemon is the controller, and is not handing that role over */
 bool kbd_daemon_leads(struct kbd_daemon *daemon);
+/** kbd_daemon_is_usable() - kbd_state_is_usable() for the entries that this daemon has applied */
+bool kbd_daemon_is_usable(const struct kbd_daemon *daemon);
 /** kbd_daemon_add_door() - remember the address of a daemon through which this daemon can rejoin the cluster */
 void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address);
 
@@ -271,22 +272,18 @@ const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
 const struct kbd_condition *kbd_members_condition(struct kbd_daemon *daemon, s32 id);
 /** kbd_members_rack() - the rack of node @id as far as the controller knows, or "" */
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id);
-/**
- * kbd_members_level() - the highest feature level that this daemon and its kernel's module support
- *
- * Return: the level; -EAGAIN not known yet; -ENODEV its broker is not running.
- */
-int kbd_members_level(const struct kbd_daemon *daemon);
-/** kbd_members_heard() - handle a daemon's KBD_HEARTBEAT, which reports its supported level, on the controller */
+/** kbd_members_heard() - handle a daemon's report, a KBD_HEARTBEAT, on the controller */
 void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
-/** kbd_members_upgrade() - handle KBD_UPGRADE on the controller: raise the level if all members support it */
-void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call);
+/** kbd_members_is_adding() - whether this controller is adding a member */
+bool kbd_members_is_adding(const struct kbd_daemon *daemon);
+/** kbd_members_transfer() - begin to hand the controller's role to the voter @id */
+void kbd_members_transfer(struct kbd_daemon *daemon, s32 id);
 /* The callbacks has_daemon and dismiss of struct kbd_controller_ops; @arg is the daemon. */
 bool kbd_members_has(void *arg, s32 id);
 bool kbd_members_dismiss(void *arg, s32 id);
 /** kbd_members_put() - append a KBD_A_DAEMON for each member */
 void kbd_members_put(struct kbd_daemon *daemon, struct kbd_buf *buf);
-/** kbd_members_tick() - report this daemon's level; on the controller, make new members voters */
+/** kbd_members_tick() - send this daemon's report; on the controller, make new members voters */
 void kbd_members_tick(struct kbd_daemon *daemon);
 
 #endif /* _KBROKERD_DAEMON_H */

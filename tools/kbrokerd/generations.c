@@ -373,11 +373,6 @@ static void rise(struct kbd_generations *gens)
 	store(gens, MAX(last + 1, (u64)wall.tv_sec * 1000 + wall.tv_nsec / 1000000));
 }
 
-static bool is_enabled(const struct kbd_generations *gens)
-{
-	return kbd_controller_state(gens->daemon->ctl)->level >= KBD_GENERATIONS_LEVEL;
-}
-
 void kbd_generations_tick(struct kbd_generations *gens)
 {
 	struct kbd_daemon *daemon = gens->daemon;
@@ -389,7 +384,8 @@ void kbd_generations_tick(struct kbd_generations *gens)
 	 * machine may have gone back to a snapshot of its memory, so only a fresh report lets the
 	 * generation rise. Nobody could contradict the only voter.
 	 */
-	if (daemon->raft && is_enabled(gens) && kbd_raft_leader(daemon->raft, &address) >= 0 &&
+	if (daemon->raft && kbd_daemon_is_usable(daemon) &&
+	    kbd_raft_leader(daemon->raft, &address) >= 0 &&
 	    (!gens->risen_ms || kbd_raft_votes_alone(daemon->raft)))
 		rise(gens);
 	/* As a rule the next rise stores the news, so wait for it. */
@@ -427,7 +423,7 @@ void kbd_generations_put(struct kbd_generations *gens, struct kbd_buf *buf)
 	struct entry entries[1 + KBD_GENERATIONS_MAX] = { encode_own(gens) };
 	unsigned int i;
 
-	if (!is_enabled(gens))
+	if (!kbd_daemon_is_usable(gens->daemon))
 		return;
 	for (i = 0; i < gens->known.count; i++)
 		entries[1 + i] = encode(&gens->known.node[i]);

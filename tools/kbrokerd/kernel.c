@@ -433,7 +433,7 @@ static int dump(struct kbd_kernel_io *io, u8 cmd, int broker_attr, kb_nl_handler
 /**
  * struct look - the state of the broker
  * @state: enum kbroker_cluster_state
- * @withdrawn: enum kbroker_withdrawn, or -1 from an older module
+ * @withdrawn: enum kbroker_withdrawn, or -1 if the broker is no member
  * @kernel: the broker's ids, epoch and flags
  */
 struct look {
@@ -530,7 +530,6 @@ static int make_member(struct kbd_kernel_io *io, struct look *look)
 	if (!member)
 		kb_put_bytes(msg, KBROKER_A_CLUSTER_CLUSTER_ID, io->cluster, sizeof(io->cluster));
 	kb_put_bytes(msg, KBROKER_A_CLUSTER_SECRET, io->secret, io->secret_len);
-	/* Send the TLS mode only if it changes, because older modules do not know the attribute. */
 	if (look->tls != tls)
 		kb_put_u8(msg, KBROKER_A_CLUSTER_TLS, tls);
 	err = carry_out(io, msg, KBROKER_A_CLUSTER_OP_ID, why);
@@ -757,8 +756,7 @@ static void find_kept(struct kbd_kernel_io *io, unsigned int asked)
 	struct kbd_kept kept = { 0 };
 	int err = dump(io, KBROKER_CMD_DELETED_GET, KBROKER_A_DELETED_BROKER, take_kept, &kept);
 
-	/* The first release of the module keeps nothing, and does not know the command. */
-	if (err && err != -EOPNOTSUPP) {
+	if (err) {
 		free(kept.id);
 		return;
 	}

@@ -5,8 +5,7 @@
  * directory joins again with the same id and address: its old member is removed
  * first, because the votes and log entries that it had acknowledged are lost.
  *
- * Each daemon reports the highest level (state.h) that it and its kernel support to the
- * controller, which raises the cluster's level when all members support it.
+ * Each daemon reports its rack, its condition and its highest level to the controller.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -25,11 +24,10 @@
 #include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/history.h"
 #include "kbrokerd/state/state.h"
-#include "kernel.h"
 
 /* Delay before the next attempt after a member's role change has failed */
 #define AGAIN_MS	5000
-/* Interval of a daemon's level reports, and their lifetime. Reports expire because a daemon may be downgraded. */
+/* Interval of a daemon's reports, and their lifetime */
 #define REPORT_MS	1000
 #define REPORTED_MS	5000
 
@@ -134,6 +132,12 @@ static bool is_dispensable(struct kbd_daemon *daemon, s32 id)
 	return 2 * up > voters;
 }
 
+void kbd_members_transfer(struct kbd_daemon *daemon, s32 id)
+{
+	if (!kbd_raft_transfer(daemon->raft, id))
+		kbd_log("transferring the controller role to daemon %d", id);
+}
+
 /* Start a leadership transfer to the voter with the most log entries; @any: even a sick one. */
 static bool transfer(struct kbd_daemon *daemon, bool any)
 {
@@ -145,8 +149,8 @@ static bool transfer(struct kbd_daemon *daemon, bool any)
 		    (any || !kbd_retreat_is_sick(daemon, member.id)) &&
 		    (best.id < 0 || member.stored > best.stored))
 			best = member;
-	if (best.id >= 0 && !kbd_raft_transfer(daemon->raft, best.id))
-		kbd_log("transferring the controller role to daemon %d", best.id);
+	if (best.id >= 0)
+		kbd_members_transfer(daemon, best.id);
 	return best.id >= 0;
 }
 
@@ -193,23 +197,18 @@ static struct kbd_change *change_new(struct kbd_daemon *daemon, u64 call, s32 id
 	return change;
 }
 
+bool kbd_members_is_adding(const struct kbd_daemon *daemon)
+{
+	return daemon->change && *daemon->change->address;
+}
+
 /* Refuse @call and return true if node @id cannot join at @address. */
 static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const char *address)
 {
-	static const u8 no_cluster[KBD_UUID_SIZE];
-	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
-	char host[KBD_DAEMON_ADDRESS_MAX + 1], text[KBD_WHY_SIZE] = "";
+	char text[KBD_WHY_SIZE] = "";
 	struct kbd_raft_member member;
 	unsigned int at;
 
-	if (kbd_is_name(kbd_host(address, host)) && state->level < KBD_NAMES_LEVEL) {
-		if (!memcmp(state->cluster_id, no_cluster, KBD_UUID_SIZE))
-			kbd_calls_refuse(daemon, call, EBUSY, "the cluster is still being created");
-		else
-			kbd_calls_refuse(daemon, call, EINVAL,
-					 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or specify an IP address");
-		return true;
-	}
 	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {
 		bool same = !strcmp(member.address, address);
 
@@ -274,8 +273,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 		kbd_calls_refuse(daemon, call, EINVAL, "the daemon has the id of another cluster");
 		return;
 	}
-	/* A daemon of the first release reports no level, which reads as 0. */
-	if (kbd_u64(&msg->attr[KBD_A_EPOCH]) < daemon->raising ||
+	if (kbd_u64(&msg->attr[KBD_A_EPOCH]) < daemon->level.raising ||
 	    kbd_u64(&msg->attr[KBD_A_EPOCH]) < kbd_controller_state(daemon->ctl)->level) {
 		kbd_calls_refuse(daemon, call, EINVAL,
 				 "this node has an older version of kbroker than the cluster: install the version of the other nodes");
@@ -351,10 +349,8 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 
 	if (!find_named(daemon, call, msg, &member))
 		return true;
-	/* The new controller answers the handover request, so all daemons must be recent enough to know it. */
-	if (kbd_controller_state(daemon->ctl)->level < KBD_HANDOVER_LEVEL) {
-		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
-	} else if (member.id == daemon->conf.self.id) {
+	/* The new controller answers the request. */
+	if (member.id == daemon->conf.self.id) {
 		kbd_calls_refuse(daemon, call, 0, NULL);
 	} else if (member.role != KBD_RAFT_VOTER) {
 		kbd_calls_refuse(daemon, call, EINVAL, "that node is an observer: choose a voter");
@@ -363,8 +359,7 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 			return false;
 		kbd_calls_refuse(daemon, call, EHOSTUNREACH, "that node's daemon does not answer, or lags behind");
 	} else {
-		if (!kbd_raft_transfer(daemon->raft, member.id))
-			kbd_log("transferring the controller role to daemon %d", member.id);
+		kbd_members_transfer(daemon, member.id);
 		return false;
 	}
 	return true;
@@ -386,21 +381,7 @@ void kbd_members_put(struct kbd_daemon *daemon, struct kbd_buf *buf)
 	}
 }
 
-/* ---- levels ---- */
-
-int kbd_members_level(const struct kbd_daemon *daemon)
-{
-	struct kbd_kernel kernel = { 0 };
-	int err;
-
-	if (!daemon->session)
-		return KBD_LEVEL;
-	err = kbd_kernel_look(daemon->kernel, &kernel);
-	if (err)
-		return err;
-	/* Every module supports cluster level 1. Levels above KBD_MODULE_LEVEL need nothing new from the module. */
-	return kernel.level <= 1 ? 1 : kernel.level < KBD_MODULE_LEVEL ? (int)kernel.level : KBD_LEVEL;
-}
+/* ---- reports ---- */
 
 static const struct kbd_condition *own_condition(struct kbd_daemon *daemon)
 {
@@ -421,7 +402,6 @@ static void report(struct kbd_daemon *daemon)
 	bool news = kbd_probes_take_news(daemon->probes);
 	struct kbd_buf buf = { 0 };
 	size_t nest;
-	int level;
 
 	if (leader < 0 || leader == daemon->conf.self.id ||
 	    (leader == daemon->reported_to && probed == daemon->reported_probe && !news &&
@@ -437,18 +417,14 @@ static void report(struct kbd_daemon *daemon)
 	kbd_put_text(&buf, KBROKER_A_PEER_RACK, daemon->conf.endpoint.rack);
 	kbd_nest_end(&buf, nest);
 	kbd_history_put(&buf, kbd_controller_state(daemon->ctl));
-	/* Daemons probe the brokers only from level 7 on, so an older controller never gets the probe results. */
 	if (probed)
 		kbd_put_u64(&buf, KBD_A_PROBE, probed);
 	if (unreached != KBD_NO_BROKER)
 		kbd_put_u32(&buf, KBD_A_UNREACHED, unreached);
-	if (kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
-		kbd_condition_put(&buf, own_condition(daemon));
+	kbd_condition_put(&buf, own_condition(daemon));
 	kbd_certs_put_own(daemon->certs, &buf);
 	kbd_generations_put(daemon->generations, &buf);
-	/* While the broker is not running, the module's level is unknown, so report level 1. */
-	level = kbd_members_level(daemon);
-	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
+	kbd_put_u64(&buf, KBD_A_EPOCH, kbd_level_supported(daemon));
 	kbd_calls_send(daemon, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }
@@ -526,53 +502,8 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
 	if (msg->attr[KBD_A_GENERATIONS].data)
 		kbd_generations_put(daemon->generations, &buf);
+	kbd_level_explain(daemon, &buf);
 	kbd_calls_reply(daemon, call, buf.data, buf.len);
-	kbd_buf_free(&buf);
-}
-
-/* Write the ids of members that do not support the newest level to @list. Return: whether there are any. */
-static bool find_old(struct kbd_daemon *daemon, char *list, size_t size)
-{
-	struct kbd_raft_member member;
-	const struct kbd_report *from;
-	unsigned int at;
-	size_t len = 0;
-
-	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
-		from = kbd_members_report(daemon, member.id);
-		if (member.id == daemon->conf.self.id ? kbd_members_level(daemon) >= KBD_LEVEL :
-		    from && from->level >= KBD_LEVEL)
-			continue;
-		if (len + 16 < size)
-			len += snprintf(list + len, size - len, "%s%d", len ? ", " : "", member.id);
-		else
-			snprintf(list + len, size - len, ", ...");
-	}
-	return len;
-}
-
-void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call)
-{
-	char list[80], text[KBD_WHY_SIZE];
-	struct kbd_buf buf = { 0 };
-
-	/* Refuse while a daemon is joining: an older version would exit when it applies the upgrade. */
-	if (daemon->change && *daemon->change->address) {
-		kbd_calls_refuse(daemon, call, EBUSY, words(-EBUSY));
-		return;
-	}
-	if (kbd_controller_state(daemon->ctl)->level < KBD_LEVEL &&
-	    find_old(daemon, list, sizeof(list))) {
-		snprintf(text, sizeof(text),
-			 "these nodes have an older version of kbroker or of its kernel module, or are not running: %s",
-			 list);
-		kbd_calls_refuse(daemon, call, EOPNOTSUPP, text);
-		return;
-	}
-	daemon->raising = KBD_LEVEL;
-	kbd_begin(&buf, KBD_UPGRADE);
-	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
-	kbd_controller_rpc(daemon->ctl, call, buf.data, buf.len, uv_now(&daemon->loop));
 	kbd_buf_free(&buf);
 }
 
@@ -627,14 +558,13 @@ static void made_observer(void *arg, int status)
 	assigned(change, status);
 }
 
-/* Whether member @id has stopped reporting. At level 0 daemons may not report, so no member counts as silent. */
+/* Whether member @id has stopped reporting */
 static bool is_silent(struct kbd_daemon *daemon, s32 id)
 {
 	struct kbd_report *from = report_find(daemon, id);
 	u64 now = uv_now(&daemon->loop);
 
-	return kbd_controller_state(daemon->ctl)->level && id != daemon->conf.self.id &&
-	       now - daemon->leads_ms > KBD_VOTERS_SILENT_MS &&
+	return id != daemon->conf.self.id && now - daemon->leads_ms > KBD_VOTERS_SILENT_MS &&
 	       (!from || now - from->at_ms > KBD_VOTERS_SILENT_MS);
 }
 
@@ -655,10 +585,7 @@ static s32 next_change(struct kbd_daemon *daemon, enum kbd_raft_role *role)
 			.up = member.up && uv_now(&daemon->loop) - daemon->leads_ms >= 2ULL * REPORT_MS,
 			.rack = kbd_members_rack(daemon, member.id),
 		};
-	/* At cluster level 0 every daemon votes; later levels allow KBD_VOTERS_MAX voters. */
-	return kbd_voters_next(members, count,
-			       kbd_controller_state(daemon->ctl)->level ? KBD_VOTERS_MAX : KBD_REPORTS_MAX,
-			       daemon->promoted, role);
+	return kbd_voters_next(members, count, KBD_VOTERS_MAX, daemon->promoted, role);
 }
 
 void kbd_members_tick(struct kbd_daemon *daemon)
@@ -669,7 +596,8 @@ void kbd_members_tick(struct kbd_daemon *daemon)
 	s32 id;
 
 	report(daemon);
-	if (!daemon->leads || daemon->change || uv_now(&daemon->loop) < daemon->promoted_ms)
+	if (!daemon->leads || daemon->change || uv_now(&daemon->loop) < daemon->promoted_ms ||
+	    !kbd_daemon_is_usable(daemon))
 		return;
 	id = next_change(daemon, &role);
 	if (id < 0)

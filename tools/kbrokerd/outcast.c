@@ -180,7 +180,6 @@ static void tell_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 	telling = conn;
 	if (!conn)
 		return;
-	/* An older controller takes this for an ordinary request for its status. */
 	kbd_begin(&buf, KBD_STATUS);
 	kbd_put_u32(&buf, KBD_A_ERROR, EILSEQ);
 	kbd_frames_send(conn, 1, KBD_FRAME_PASSED, buf.data, buf.len);

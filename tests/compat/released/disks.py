@@ -14,15 +14,16 @@ from sasl_lib import authenticate, produced, try_login
 from serve_lib import PATIENCE, UID, Broker, ends, run, sh
 from served import DISK, Launchers, Machine, disks, offload
 from tap import equal, say
-from versions import HERE, VERSIONS, highest_level
+from versions import HERE, VERSIONS, highest_level, lowest_level
 from waits import comes_true
 
 
 def has_all(name, machine, wanted):
     for node in machine.nodes:
         compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
-    for number, in of_kind(wanted, "level"):
-        equal(f"{name}: the cluster has its level", level(machine.nodes[0]), int(number))
+    if of_kind(wanted, "level"):
+        equal(f"{name}: the cluster has the lowest level that runs, without a command",
+              level(machine.nodes[0]), lowest_level())
 
 
 def work_off(name, ask):

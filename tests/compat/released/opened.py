@@ -23,9 +23,10 @@ from queue_lib import Worker, brief, dead_letters, put, remaining
 from queue_view_lib import shows
 import replay
 from sasl_lib import authenticate, produced, try_login
+import starts
 from tap import equal, say
 import txn_client
-from versions import HERE, highest_level
+from versions import HERE, highest_level, lowest_level
 from waits import comes_true, wait_for
 
 DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
@@ -269,8 +270,8 @@ def run_adopted(version, name):
     cluster_nodes.run(main, lambda: [Machine(1)])
 
 
-def run_cluster(version, name):
-    """The test of the directories of three nodes with their daemons"""
+def run_cluster(version, name, start=starts.together):
+    """The test of the directories of three nodes with their daemons. @start: from starts.py"""
     wanted, clock = [], contextlib.ExitStack()
 
     def begin():
@@ -278,9 +279,7 @@ def run_cluster(version, name):
         replay.check(version, name, cluster_nodes.ROOT)
         clock.enter_context(hour_later(wanted))
         nodes = [cluster_nodes.Node(number) for number in (1, 2, 3)]
-        for node in nodes:
-            node.start_broker()
-            node.start_daemon()
+        start(name, nodes)
         return nodes
 
     def main(nodes):
@@ -298,8 +297,8 @@ def run_cluster(version, name):
                    f"{name}: the nodes find each other") or \
                 not say(all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: all replicas are in sync"):
             return
-        for number, in of_kind(wanted, "level"):
-            equal(f"{name}: the cluster has its level", level(nodes[0]), int(number))
+        equal(f"{name}: the cluster has the lowest level that runs, without a command",
+              {level(node) for node in nodes}, {lowest_level()})
         for node in nodes:
             compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
 
@@ -317,9 +316,7 @@ def run_cluster(version, name):
         if of_kind(wanted, "user"):
             log_in(name, wanted, leading("secret", 0).run, leading("secret", 0).address)
         undelete(name, wanted, nodes[0].run)
-        say(comes_true(lambda: not subprocess.run(
-            ("kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "cluster", "upgrade", "--daemon-dir", nodes[0].daemon_dir),
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode), f"{name}: the cluster's level is raised")
+        cluster_nodes.upgrade(nodes)
         say(comes_true(lambda: all(level(node) == highest_level() for node in nodes)),
             f"{name}: all nodes have the highest level")
         write_and_read(name, nodes[1].run, f"/dev/{nodes[1].name}")

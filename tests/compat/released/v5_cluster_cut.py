@@ -3,5 +3,6 @@
 # tier: release
 """The directories of a cluster all of whose machines lost their power, of 0.5.0"""
 from opened import run_cluster
+from starts import killed_in_raise
 
-run_cluster("5", "cluster-cut")
+run_cluster("5", "cluster-cut", killed_in_raise)

@@ -3,5 +3,6 @@
 # tier: release
 """A cluster of 0.7.0 whose log has the raise to level 10 after its last snapshot"""
 from opened import run_cluster
+from starts import one_late
 
-run_cluster("7", "cluster-raised")
+run_cluster("7", "cluster-raised", one_late)

@@ -16,7 +16,16 @@ def built(version):
     return f"{os.environ['KBROKER_RELEASED']}/{version}"
 
 
+def daemon_constant(name):
+    header = (TOP / "tools/kbrokerd/state/encode.h").read_text(encoding="utf-8")
+    return int(re.search(rf"#define {name}\s+(\d+)", header)[1])
+
+
 def highest_level():
     """The highest cluster level of the current version. A released one may have the same."""
-    header = (TOP / "tools/kbrokerd/state/encode.h").read_text(encoding="utf-8")
-    return int(re.search(r"#define KBD_LEVEL\s+(\d+)", header)[1])
+    return daemon_constant("KBD_LEVEL")
+
+
+def lowest_level():
+    """The level to which the current version raises a stored cluster by itself"""
+    return daemon_constant("KBD_LEVEL_MIN")

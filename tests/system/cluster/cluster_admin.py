@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""Kafka's administrative requests in a cluster, before and after its upgrade: validating and doing
-give the same answer, and refusals have Kafka's codes."""
+"""Kafka's administrative requests in a cluster: validating and doing give the same answer, and
+refusals have Kafka's codes."""
 import json
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from admin_client import Admin
-from cluster_nodes import PORT, metadata, run, upgrade
+from cluster_nodes import PORT, metadata, run
 from config_client import BROKER, DELETE, GROUP, SET, TOPIC
 from tap import equal, say
 from waits import comes_true, wait_for
@@ -28,23 +28,23 @@ CREATIONS = {
     "huge": ({"shape": (10001, 1)}, 44),
     "stranger": ({"assigned": [[1, 2], [1, 77]]}, 39),
     "uneven": ({"assigned": [[1], [1, 2]]}, (0, 2, 2)),
+    "fewer": ({"assigned": [[1, 2, 3], [2]]}, (0, 2, 3)),
     "twice": ({"assigned": [[1, 1]]}, 39),
 }
 
 
-def validations(node, client, stage):
-    fewer = {"assigned": [[1, 2, 3], [2]]}, (0, 2, 1 if stage == "old" else 3)
-    for name, (arguments, wanted) in (CREATIONS | {"fewer": fewer}).items():
-        tried, done = (client.create(f"{stage}-{name}", validate=only, **arguments)
+def validations(node, client):
+    for name, (arguments, wanted) in CREATIONS.items():
+        tried, done = (client.create(f"new-{name}", validate=only, **arguments)
                        for only in (True, False))
-        equal(f"{stage}: CreateTopics {name}: {client.message}", done.error or done[:3], wanted)
+        equal(f"CreateTopics {name}: {client.message}", done.error or done[:3], wanted)
         equal("its validation has said the same", tried, done)
-    name = f"{stage}-two"
+    name = "new-two"
     equal("that a topic exists is told first", client.create(name, (0, 100)).error, 36)
     for assigned, wanted in ([[1, 77]], 39), ([[2, 2]], 39), ([[3, 1]], 0):
         equal(f"CreatePartitions on {assigned}",
               [client.grow(name, 3, assigned, only) for only in (True, False)], [wanted] * 2)
-    uneven = f"{stage}-uneven"
+    uneven = "new-uneven"
     equal("a new partition can have another number of replicas",
           [client.grow(uneven, 3, [[1, 2, 3]], only) for only in (True, False)], [0, 0])
     say(comes_true(lambda: [sorted(isr) for _, isr in metadata(node, [uneven]).values()] ==
@@ -54,9 +54,9 @@ def validations(node, client, stage):
           (client.alter_each(*retention, (DELETE, None), (SET, "5000")),
            client.config(*retention)[0]), (0, "5000"))
     for key in PERMIT, STRICT:
-        equal(f"{key} can be set for one broker, and after the upgrade for all",
+        equal(f"{key} can be set for one broker, and for all",
               [client.alter((BROKER, who), SET, key, "true", True) for who in (str(node.id), "")],
-              [0, 40 if stage == "old" else 0])
+              [0, 0])
     changes = (((TOPIC, name), "retention.ms"), ((BROKER, ""), "log.retention.ms"),
                ((BROKER, str(node.id)), "log.retention.ms"),
                ((GROUP, "g"), "share.record.lock.duration.ms"))
@@ -66,7 +66,7 @@ def validations(node, client, stage):
           [client.limit("alice", True)], [0] * 5)
     equal("a long list of throttled replicas is taken",
           (client.alter((TOPIC, name), SET, THROTTLED, PAIRS),
-           client.config((TOPIC, name), THROTTLED)[0]), (0, "*" if stage == "old" else PAIRS))
+           client.config((TOPIC, name), THROTTLED)[0]), (0, PAIRS))
     equal("the validations have changed nothing",
           ([client.config(*change) for change in changes],
            json.loads(node.run("quota", "list", "--json"))), (before, []))
@@ -119,11 +119,9 @@ def lagging(slow, client, other):
 
 def main(nodes):
     client = Admin((nodes[1].address, PORT))
-    validations(nodes[1], client, "old")
-    upgrade(nodes)
-    validations(nodes[1], client, "new")
+    validations(nodes[1], client)
     refusals(nodes, client)
     lagging(nodes[2], client, nodes[1])
 
 
-run(main, level=7)
+run(main)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""retention.hold.groups in a cluster: its level, followers, a coordinator that is away, and a failover."""
+"""retention.hold.groups in a cluster: followers, a coordinator that is away, and a failover."""
 import os
 
 from cluster_nodes import PORT, Node, leader_of, run, whole
@@ -15,23 +15,12 @@ Node.configs = "offsets.topic.num.partitions=1", OFTEN
 OFFSETS = "__consumer_offsets"
 
 
-def succeeds(function, *args):
-    try:
-        function(*args)
-    except RuntimeError:
-        return False
-    return True
-
-
 def main(nodes):
     first = nodes[0]
     first.run("topic", "create", "t", "--replication-factor", "3", *options(SHORT[0], "retention.ms=-1"))
     first.run("topic", "create", "tick", "--partitions", "3", "--replication-factor", "1", *options(*SHORT))
-    hold = "topic", "alter", "t", *options(f"{GROUPS}=reader,jobs")
-    refused("level 6 refuses a hold", "cluster upgrade", first.run, *hold)
-    say(comes_true(lambda: succeeds(first.run, "cluster", "upgrade", "--daemon-dir", first.daemon_dir)) and
-        comes_true(lambda: succeeds(first.run, *hold)), "level 7 accepts it")
-    refused("and then no compaction", "cannot have both", first.run, "topic", "alter", "t", *options("cleanup.policy=compact"))
+    first.run("topic", "alter", "t", *options(f"{GROUPS}=reader,jobs"))
+    refused("a hold excludes compaction", "cannot have both", first.run, "topic", "alter", "t", *options("cleanup.policy=compact"))
     whole(nodes, "t")
     wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/tick/2") for node in nodes))
     ticks = {leader_of(nodes, "tick", partition): partition for partition in range(3)}
@@ -77,4 +66,4 @@ def main(nodes):
     equal("the old leader follows", [reaches("t", [7], node.run)[0] for node in nodes], [7, 7, 7])
 
 
-run(main, level=6)
+run(main)

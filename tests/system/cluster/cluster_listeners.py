@@ -154,12 +154,8 @@ def story(nodes):
     one, _, three = nodes
     for node in nodes:
         restart_with_file(node)
-    told("at level 5 clients are sent to the first listeners", [OUTSIDE[1]], FIRST | {1: OUTSIDE[1]})
-    told("those with TLS with their own port", [SECURE[1]], {n: (FIRST[n][0], 9201) for n in IDS} | {1: SECURE[1]})
-    say(comes_true(lambda: "run 'kbroker cluster upgrade' to let" in one.daemon_log()), "and the daemon says so")
-    one.run("cluster", "upgrade", "--daemon-dir", one.daemon_dir)
     for name, addresses in ("OUTSIDE", OUTSIDE), ("SECURE", SECURE), ("INSIDE", FIRST):
-        told(f"at level 6 each broker names the listeners {name} to their clients", addresses.values(), addresses)
+        told(f"each broker names the listeners {name} to their clients", addresses.values(), addresses)
     equal("the status lists each once", [line.split() for line in status(one).splitlines() if line.startswith("OUTSIDE")],
           [["OUTSIDE", str(n), "PLAINTEXT", "%s:%d" % OUTSIDE[n]] for n in IDS])
     one.run("topic", "create", "t", "--partitions", "3", "--replication-factor", "1")
@@ -186,4 +182,4 @@ def main(nodes):
             subprocess.run(("ip", "netns", "del", net), check=False)
 
 
-run(main, level=5, failover=True)
+run(main, failover=True)

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""While one broker of three is down, new partitions get three replicas, also before the upgrade of
-a cluster. That broker leads none of them before it has their records."""
+"""While one broker of three is down, new partitions get three replicas. That broker leads none of
+them before it has their records."""
 import json
 
 from admin_client import Admin
-from cluster_nodes import PORT, Producer, check_readback, metadata, run, upgrade, whole
+from cluster_nodes import PORT, Producer, check_readback, metadata, run, whole
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -31,10 +31,9 @@ def main(nodes):
     one, two, three = nodes
     three.stop_broker()
     wait_for(lambda: one.alive() == {1, 2})
-    create(one, "before", 0, "__consumer_offsets")
-    upgrade([one, two])
-    create(one, "after", 1, "__transaction_state")
-    producer = Producer([one, two], "after", 0)
+    create(one, "first", 0, "__consumer_offsets")
+    create(one, "second", 1, "__transaction_state")
+    producer = Producer([one, two], "second", 0)
     producer.start()
     say(producer.writes(), "records are acknowledged")
     producer.stop()
@@ -43,14 +42,14 @@ def main(nodes):
     one.stop_broker()
     three.start_broker()
     wait_for(lambda: three.alive() == {3})
-    wait_for(lambda: "after" in three.run("replica", "list") and metadata(three, ["after"]))
+    wait_for(lambda: "second" in three.run("replica", "list") and metadata(three, ["second"]))
     equal("the empty replicas do not lead, even alone",
-          {leader for leader, _ in metadata(three, ["before", "after"]).values()}, {-1})
+          {leader for leader, _ in metadata(three, ["first", "second"]).values()}, {-1})
     one.start_broker()
     two.start_broker()
-    whole(nodes, "after")
-    say(comes_true(lambda: three.log("after", 0) == one.log("after", 0)), "the third catches up")
+    whole(nodes, "second")
+    say(comes_true(lambda: three.log("second", 0) == one.log("second", 0)), "the third catches up")
     say(check_readback(three, producer), "no record is lost")
 
 
-run(main, level=7)
+run(main)

@@ -14,7 +14,7 @@ import subprocess
 import time
 
 from cluster_groups import OFFSETS, java_hash, same_coordinator
-from cluster_nodes import PORT, Node, leader_of, metadata, run, upgrade, whole
+from cluster_nodes import PORT, Node, leader_of, metadata, run, whole
 from device_lib import Thread, fails
 from group_members import Client, Group
 from pause_lib import resumed
@@ -92,18 +92,6 @@ def rejoin(nodes, node):
     node.start_daemon()
     for partition in metadata(nodes[0], [STATE, OFFSETS], 60):
         whole(nodes, *partition)
-
-
-def too_old(nodes):
-    case = Case(nodes, "old")
-    with case.job(case.here) as job:
-        fails("X1 a member cannot join below level 10", errno.EOPNOTSUPP, job.begin)
-        job.abort()
-        equal("and reads as before", (job.take(2), job.counted()), (values(0, 1), 1))
-        upgrade(nodes)
-        equal("X1 it can after the upgrade", outcome(job.begin), 0)
-        job.commit()
-        say(comes_true(lambda: case.offsets() == [2]), "and its position is stored")
 
 
 def ordinary(nodes):
@@ -265,7 +253,6 @@ def restarted(nodes):
 
 
 def main(nodes):
-    too_old(nodes)
     ordinary(nodes)
     mixed(nodes)
     killed(nodes)
@@ -280,4 +267,4 @@ def main(nodes):
 
 if __name__ == "__main__":
     Node.configs = ("offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3")
-    run(main, failover=True, level=9)
+    run(main, failover=True)

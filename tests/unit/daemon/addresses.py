@@ -182,9 +182,6 @@ def names():
     two.stop()
     say(logs(one, "it keeps the address 127.0.10.12") and two.start() and together(nodes, (one,)), "a name that is gone keeps its address")
     say("its name cannot be resolved" in ask(two).stderr, "one that never had any is reported")
-    old = Node(21, "127.0.11.1").write(bootstrap=1, level=5).start()
-    say(comes_true(lambda: not ask(old).returncode) and old.request(join_request(22, "one.test:9094")) == 22,
-        "no name joins a cluster that may have older daemons")
 
 
 def main():

@@ -149,11 +149,10 @@ def wake_ups(daemon):
 
 
 def join_request(number, address, level=10):
-    """The first release says nothing of levels: 0."""
     daemon = attr(1, struct.pack(">I", number)) + attr(2, address.encode() + b"\0")
     uuid = bytes(range(16))
     return message(KIND_JOIN, attr(A_CLUSTER, attr(4, uuid)) + attr(A_DAEMON, daemon) +
-                   (attr(A_EPOCH, struct.pack(">Q", level)) if level else b""))
+                   attr(A_EPOCH, struct.pack(">Q", level)))
 
 
 def ask_to_join(daemon, *newcomer):
@@ -249,25 +248,14 @@ def refusals():
 
 
 def levels():
-    """A cluster of the first release's level is upgraded once all of its daemons can follow."""
+    """The key "level" of a stored daemon.conf has no effect, and older daemons cannot join."""
     one = Daemon(11).write(bootstrap=1, level=0).start()
     two = Daemon(12).write(join=one.address).start()
-    upgrade = message(KIND_UPGRADE)
-    say(comes_true(lambda: members(one) == ({11, 12}, 11)) and
-        ask_to_join(one, 13, "127.0.0.1:1", 0) == 0,
-        "a daemon of the first release joins a cluster of level 0")
-    say(comes_true(lambda: one.request(upgrade) == 95) and two.request(upgrade) == 95, "and keeps it there")
-    # not while the one that is not there is tried again
-    say(comes_true(lambda: one.request(leave_request(13)) != 16) and comes_true(lambda: two.request(upgrade) == 0),
-        "without it the level rises")
-    say("the cluster is now at level 10" in one.log() and
-        comes_true(lambda: "the cluster is now at level 10" in two.log()), "everywhere")
-    say(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
-    for daemon in (one, two):
-        daemon.end(signal.SIGTERM)
-        daemon.start()
-    say(comes_true(lambda: members(two)[1]) and two.request(upgrade) == 0 and
-        one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "nor after all have restarted")
+    say(comes_true(lambda: members(one) == ({11, 12}, 11)) and "level" not in one.log(),
+        "a new cluster needs no raise of its level")
+    say(ask_to_join(one, 13, "127.0.0.1:1", 9) == 22, "a daemon of level 9 cannot join")
+    say(two.request(message(KIND_UPGRADE)) == 0 and "the cluster is now at level 10" in one.log(),
+        "the request for a raise succeeds")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
@@ -368,7 +356,7 @@ def crashes(daemon, sync):
 
 
 def rescue():
-    lost = Daemon(51).write(bootstrap=1, level=0).start()
+    lost = Daemon(51).write(bootstrap=1).start()
     left = Daemon(52).write(join=lost.address).start()
     wait_for(lambda: members(left)[0] == {51, 52})
     lost.end(signal.SIGKILL)
@@ -400,7 +388,7 @@ def rescue():
 
 def mixed(number, first, second, name):
     """Two programs send each other a snapshot, entries and requests, and then open each other's directory."""
-    one = Daemon(number).write(bootstrap=1, level=0)
+    one = Daemon(number).write(bootstrap=1)
     two = Daemon(number + 1).write(join=one.address)
     one.program, two.program = first, second
     both, upgrade = {one.id, two.id}, message(KIND_UPGRADE)

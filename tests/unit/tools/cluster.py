@@ -333,12 +333,15 @@ def levels():
     exchange("a controller of the first release", [refusal(EPROTO, "kind 14 is not known")], ["cluster", "upgrade"], 1,
              "upgrade it first")
     exchange("which says nothing of a level", [message(ANSWER, u32(A_ERROR, 0))], ["cluster", "status"],
-             says="cluster level 0: when all nodes")
+             says="cluster level 0, which is too low for this version: if all nodes")
     low = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 9)),
                   daemon(3, "192.0.2.3:9094", leader=1))
     done, _ = exchange("a cluster below level 10 fails the check", [low],
                        ["cluster", "status", "--check"], 1, "below level 10", [message(STATUS)])
     say("3\t192.0.2.3:9094\tcontroller" in done.stdout, "and its daemons are shown", done.stdout)
+    if not os.geteuid():
+        exchange("a node of that cluster is not upgraded", [low], ["upgrade", "--force"], 1,
+                 "otherwise stop all nodes", [message(STATUS)])
 
 
 # --- the directory -------------------------------------------------------------

@@ -22,6 +22,7 @@
 
 #include "common/clock.h"
 #include "common/left.h"
+#include "common/old_nodes.h"
 #include "guest.h"
 
 #define LOGS		DISK "/node1"
@@ -504,6 +505,23 @@ static bool is_active(void)
 	return active && shown("controller") >= 0;
 }
 
+/* Returns whether nodes of an older version keep this one out, and says so if they do. */
+static bool report_old_nodes(void)
+{
+	const char *old;
+	char *status;
+
+	if (shown("controller") < 0)
+		return false;
+	run_captured(KBROKER("cluster", "status"), &status);
+	old = strstr(status, KBD_OLD_NODES);
+	if (old)
+		warnx("warning: this node serves no clients, because %.*s\n  " KBD_LEVEL_REMEDY,
+		      (int)strcspn(old, "\n"), old);
+	free(status);
+	return old;
+}
+
 void hosts_start(void)
 {
 	if (setting("format"))
@@ -566,6 +584,7 @@ static bool must_return(void)
 void hosts_with_controller(void (*step)(void))
 {
 	int64_t deadline = kt_now_ms() + ACTIVE_MS;
+	bool reported;
 	pid_t pid;
 
 	for (; kt_now_ms() < deadline && !must_return(); usleep(100000)) {
@@ -574,14 +593,17 @@ void hosts_with_controller(void (*step)(void))
 			return;
 		}
 	}
-	if (!must_return())
+	reported = report_old_nodes();
+	if (!reported && !must_return())
 		warnx("warning: this node has no controller yet, %s",
 		      "which needs a majority of the nodes");
 	if (must_fork())
 		return;
-	for (; !is_active(); sleep(1))
+	for (; !is_active(); sleep(1)) {
 		if (must_return())
 			return_or_end();
+		reported = reported || report_old_nodes();
+	}
 	warnx("this node has a controller now");
 	pid = must_fork();
 	if (!pid)

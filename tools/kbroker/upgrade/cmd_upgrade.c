@@ -25,6 +25,7 @@
 #include "clients/tokend.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
+#include "common/old_nodes.h"
 #include "host/unit.h"
 #include "kernel/objects.h"
 #include "mirror/program.h"
@@ -33,6 +34,8 @@
 #define CLOSE_MS	10000
 /* A program that has a device open for writing that long is not a shell's echo */
 #define KEEPS_MS	4000
+/* A daemon without a controller does not tell the cluster's level. */
+#define LEVEL_SECONDS	3
 #define LOOK_NS		20000000L
 
 #define WRITERS_WAIT	"/sys/module/kbroker/parameters/writers_wait"
@@ -200,6 +203,38 @@ static int check_replicas(const char *name)
 			      "%u partitions of the cluster have replicas that are not in sync", behind);
 	kb_nl_close(&nl);
 	return ret;
+}
+
+/* Returns the cluster's level if it is known, and otherwise the lowest one that runs. */
+static uint64_t find_level(const char *name, const char *daemon)
+{
+	struct kbd_buf request = { 0 };
+	uint64_t level = KBD_LEVEL_MIN;
+	struct kb_running running = { 0 };
+	struct kb_answer answer;
+
+	if (name[0])
+		kb_running_get(name, &running);
+	if (running.member && (running.agreed_level || kb_module_is_old()))
+		return running.agreed_level;
+	if (!daemon)
+		return level;
+	kbd_begin(&request, KBD_STATUS);
+	if (!kb_daemon_try_at(daemon, LEVEL_SECONDS, &request, &answer))
+		level = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
+	kb_answer_free(&answer);
+	kbd_buf_free(&request);
+	return level;
+}
+
+/* The new daemon would not register this node's broker beside the old nodes. */
+static int check_level(const char *name, const char *daemon)
+{
+	if (find_level(name, daemon) >= KBD_LEVEL_MIN)
+		return KB_OK;
+	return kb_fail(EOPNOTSUPP, KBD_LEVEL_REMEDY,
+		       "cannot upgrade a running node, because its cluster is below level %d",
+		       KBD_LEVEL_MIN);
 }
 
 /* ---- the module ---- */
@@ -408,7 +443,7 @@ static int cmd_upgrade(int argc, char **argv)
 	if (!kb_module_loaded()) {
 		kb_remark("the module is not loaded; starting a broker loads the installed one");
 		daemon = kb_daemon_dir();
-		ret = restart_daemon(daemon);
+		ret = check_level("", daemon) ?: restart_daemon(daemon);
 		free(daemon);
 		return ret;
 	}
@@ -418,6 +453,7 @@ static int cmd_upgrade(int argc, char **argv)
 	ret = kb_restart_prepare(&restart);
 	/* a witness, or a node whose broker is stopped, has a daemon, too */
 	daemon = restart.name[0] ? kb_daemon_of(restart.name) : kb_daemon_dir();
+	ret = ret ?: check_level(restart.name, daemon);
 	kb_module_value("srcversion", loaded, sizeof(loaded));
 	if (ret == KB_OK && !strcmp(installed, loaded) && !kb_opt_has("reload")) {
 		kb_remark("the installed module is already loaded");

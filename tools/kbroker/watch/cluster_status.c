@@ -10,6 +10,7 @@
 #include "cluster/health.h"
 #include "cluster/listeners_status.h"
 #include "cluster/outlook.h"
+#include "common/old_nodes.h"
 #include "cluster/replica.h"
 #include "kernel/device.h"
 #include "kernel/objects.h"
@@ -203,12 +204,20 @@ static void print_daemons(const struct kbd_message *msg, const struct kb_health 
 	kb_table_print(tab);
 }
 
+/* What to do about a level that is too low for this version, or NULL */
+static const char *level_remedy(const struct kbd_message *msg)
+{
+	bool rises = !strcmp(kbd_text(&msg->attr[KBD_A_MESSAGE]), KBD_LEVEL_RISES);
+
+	return rises || kbd_u64(&msg->attr[KBD_A_EPOCH]) >= KBD_LEVEL_MIN ? NULL : KBD_LEVEL_REMEDY;
+}
+
 static void print_level(const struct kbd_message *msg)
 {
-	uint64_t level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
-
-	printf("\ncluster level %" PRIu64 "%s\n", level, level < KBD_LEVEL ?
-	       ": when all nodes have this version of kbroker, run 'kbroker cluster upgrade'" : "");
+	printf("\ncluster level %" PRIu64, (uint64_t)kbd_u64(&msg->attr[KBD_A_EPOCH]));
+	if (level_remedy(msg))
+		printf(", which is too low for this version: %s", level_remedy(msg));
+	printf("\n");
 }
 
 static void print_moves(const struct kbd_message *msg)
@@ -452,7 +461,7 @@ static enum kb_piped piped(const struct kb_notice *notice, const void *arg)
 }
 
 /* --check */
-static int judge(const struct kb_health *health, size_t problems)
+static int judge(const struct kbd_message *msg, const struct kb_health *health, size_t problems)
 {
 	char *dir = kb_daemon_dir();
 	int id = atoi(kb_daemon_conf_read(dir).node_id);
@@ -460,8 +469,8 @@ static int judge(const struct kb_health *health, size_t problems)
 
 	free(dir);
 	if (!health->known)
-		return kb_fail(EOPNOTSUPP, "stop all nodes, install this version, and start them",
-			       "no broker can run in a cluster below level %d", KBD_LEVEL);
+		return kb_fail(EOPNOTSUPP, level_remedy(msg),
+			       "no broker can run in a cluster below level %d", KBD_LEVEL_MIN);
 	if (!kb_health_daemon(health, id, &self))
 		return kb_fail(EIDRM, "'kbroker cluster leave' stops it",
 			       "this node is no longer a member of the cluster");
@@ -489,7 +498,7 @@ int kb_cluster_status(int argc, char **argv)
 	memset(count, 0, sizeof(*count));
 	ret = ask_status(&answer);
 	/* Below that level, the daemons serve no broker, and some may not know the requests. */
-	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_LEVEL) {
+	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_LEVEL_MIN) {
 		/* The checks take time, and the tables should show the cluster that they have judged. */
 		kb_answer_free(&answer);
 		ret = kb_health_get(&health, "cannot check the cluster") ?: kb_status_get(&answer);
@@ -536,7 +545,7 @@ int kb_cluster_status(int argc, char **argv)
 	}
 	ret = kb_out_check();
 	if (ret == KB_OK && kb_opt_has("check"))
-		ret = judge(&health, kb_notices_problems(&watch.notices, -1));
+		ret = judge(&answer.msg, &health, kb_notices_problems(&watch.notices, -1));
 	kb_outlook_free(&outlook);
 	kb_watch_free(&watch);
 	free(count);

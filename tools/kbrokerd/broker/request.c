@@ -35,15 +35,6 @@ void kbd_request_put_topic_id(const u8 *incarnation, u64 id, struct kbd_buf *buf
 	kbd_put(buf, KBROKER_A_REQUEST_TOPIC_ID, uuid, sizeof(uuid));
 }
 
-bool kbd_request_is_too_new(const struct kbd_state *state, const struct kbd_buf *buf)
-{
-	struct kbd_message msg;
-	char why[KBD_WHY_SIZE];
-
-	return !kbd_decode(&msg, buf->data, buf->len, why) &&
-	       msg.level > state->level;
-}
-
 int kbd_request_put_command(const struct kbd_state *state, const struct kbd_buf *attrs,
 			    struct kbd_buf *buf)
 {

@@ -24,11 +24,5 @@ void kbd_request_put_topic_id(const u8 *incarnation, u64 id, struct kbd_buf *buf
  */
 int kbd_request_put_command(const struct kbd_state *state, const struct kbd_buf *attrs,
 			    struct kbd_buf *buf);
-/**
- * kbd_request_is_too_new() - whether the message needs a higher feature level than the cluster has
- *
- * The sender must check, because an older controller does not know that older brokers would refuse the change.
- */
-bool kbd_request_is_too_new(const struct kbd_state *state, const struct kbd_buf *buf);
 
 #endif /* _KBROKERD_BROKER_REQUEST_H */

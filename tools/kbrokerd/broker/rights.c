@@ -43,10 +43,8 @@ void kbd_rights_beat(struct kbd_session *session, u64 token, struct kbd_buf *buf
 {
 	struct kbd_rights *rights = &session->rights;
 
-	if (kbd_controller_state(session->ctl)->level >= KBD_RIGHTS_LEVEL)
-		kbd_put_u64(buf, KBD_A_OBEYED, rights->obeyed);
-	if (rights->token || session->now_ms < rights->due_ms ||
-	    session->kernel.level < KBD_RIGHTS_LEVEL)
+	kbd_put_u64(buf, KBD_A_OBEYED, rights->obeyed);
+	if (rights->token || session->now_ms < rights->due_ms)
 		return;
 	rights->token = token;
 	rights->asked_ms = session->now_ms;
@@ -84,7 +82,7 @@ int kbd_tell_modes(struct kbd_session *session, const struct kbd_state *state)
 	unsigned int i;
 	int err = 0;
 
-	if (session->told_epoch || session->refusing_ms || session->kernel.level < KBD_RIGHTS_LEVEL)
+	if (session->told_epoch || session->refusing_ms)
 		return 0;
 	for (i = 0; !err && i < session->told->topics; i++) {
 		const struct kbd_topic *told = session->told->by_name[i];

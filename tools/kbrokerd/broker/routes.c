@@ -45,7 +45,6 @@ void kbd_routes_put(const struct kbd_session *session, const struct kbd_state *s
 static u64 find_missing(struct kbd_session *session, const struct kbd_state *state, bool log)
 {
 	const struct kbd_member *self = kbd_member_find(state, session->kernel.id);
-	bool old = state->level < KBD_LISTENERS_LEVEL;
 	const struct kbd_listener *mine;
 	struct kbd_listeners own, peer;
 	char text[2 * KBD_WHY_SIZE];
@@ -58,18 +57,16 @@ static u64 find_missing(struct kbd_session *session, const struct kbd_state *sta
 			continue;
 		read_listeners(&peer, state->member[i], &state->member[i]->listeners);
 		for (mine = own.listener; mine < own.listener + own.count; mine++) {
-			if ((old ? mine->first || mine->local : !kbd_listeners_lack(&own, mine, &peer)) ||
+			if (!kbd_listeners_lack(&own, mine, &peer) ||
 			    kbd_listeners_repeat(&own, mine))
 				continue;
-			sum = (sum * 65599 + mine->id) * 65599 + 2ULL * state->brokers.broker[i].id + old;
+			sum = (sum * 65599 + mine->id) * 65599 + state->brokers.broker[i].id;
 			if (!log)
 				continue;
 			snprintf(text, sizeof(text),
 				 "clients of listener %s (port %u) are sent to the first address of broker %d: %s",
 				 mine->name, mine->port, state->brokers.broker[i].id,
-				 old ?
-				       "run 'kbroker cluster upgrade' to let brokers advertise their other addresses" :
-				       "add a listener with this name and protocol there");
+				 "add a listener with this name and protocol there");
 			session->ops->log(session->arg, text);
 		}
 	}
@@ -98,10 +95,7 @@ bool kbd_routes_look(struct kbd_session *session)
 		if (find_missing(session, state, false) != routes->warned)
 			routes->warned = find_missing(session, state, true);
 	}
-	if (state->level < KBD_LISTENERS_LEVEL || session->now_ms < routes->due_ms)
-		return false;
-	kbd_listeners_copy(&routes->report, &routes->own, state->level);
-	if (kbd_buf_equal(&routes->report, &self->listeners))
+	if (session->now_ms < routes->due_ms || kbd_buf_equal(&routes->own, &self->listeners))
 		return false;
 	routes->due_ms = session->now_ms + REPORT_MS;
 	return true;

@@ -11,7 +11,6 @@
 /**
  * struct kbd_routes - the session's state for listeners and routes
  * @own: the kernel's listeners, as in KBD_A_LISTENERS; empty until they are read
- * @report: as much of @own as the cluster's level allows
  * @listed_ms: when the broker last had a listener, or was not registered
  * @due_ms: earliest time of the next report of @own
  * @warned: checksum of the warnings that were logged last
@@ -19,7 +18,6 @@
  */
 struct kbd_routes {
 	struct kbd_buf own;
-	struct kbd_buf report;
 	u64 listed_ms;
 	u64 due_ms;
 	u64 warned;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "kbrokerd/controller/compare.h"
 #include "kbrokerd/controller/sizes.h"
@@ -50,8 +51,6 @@
 #define TAILS_MS	1000
 /* The kernel is told that there is no controller only after this time, which exceeds a normal election. */
 #define NO_CONTROLLER_MS	2000
-/* Lowest module level that accepts KBROKER_A_CLUSTER_VOTERS */
-#define VOTERS_LEVEL		5
 /* With more pending changes than this, the session compares all topics and partitions instead. */
 #define DIRTY_MAX	100000
 
@@ -79,7 +78,6 @@ void kbd_session_free(struct kbd_session *session)
 	kbd_state_free(session->told);
 	kbd_buf_free(&session->isrs);
 	kbd_buf_free(&session->routes.own);
-	kbd_buf_free(&session->routes.report);
 	kbd_buf_free(&session->report.topics);
 	free(session->dirty);
 	free(session);
@@ -147,7 +145,7 @@ static void ask(struct kbd_session *session, struct kbd_buf *buf)
 	kbd_buf_free(buf);
 }
 
-void kbd_ask_resign(struct kbd_session *session, const struct kbd_ref *ref)
+static void ask_resign(struct kbd_session *session, const struct kbd_ref *ref)
 {
 	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
 	struct kbd_set isr = part->isr;
@@ -193,7 +191,7 @@ static void leave_unled(struct kbd_session *session, const struct kbd_state *kno
 		if (part->leader != session->kernel.id || part->isr.count < 2 ||
 		    !has_state(session->told, ref) || has_state(known, ref))
 			continue;
-		kbd_ask_resign(session, ref);
+		ask_resign(session, ref);
 		count++;
 	}
 	if (!count)
@@ -265,20 +263,16 @@ static s32 find_controller(struct kbd_session *session)
 	return session->now_ms - session->led_ms < NO_CONTROLLER_MS ? session->told_controller : -1;
 }
 
-/*
- * Send the controller's id and the voters. Skip a module of kbroker's first release, because this update would make it
- * reconnect to all brokers.
- */
+/* Send the controller's id and the voters. */
 static void tell_controller(struct kbd_session *session)
 {
 	s32 id = find_controller(session);
 	struct kbd_set voters = { 0 };
 	struct kbd_buf buf = { 0 };
 
-	if (session->kernel.level >= VOTERS_LEVEL)
-		session->ops->voters(session->arg, &voters);
+	session->ops->voters(session->arg, &voters);
 	if ((id == session->told_controller && kbd_set_equal(&voters, &session->told_voters)) ||
-	    id == NOT_TOLD || !session->kernel.level || session->ops->busy(session->arg))
+	    id == NOT_TOLD || session->ops->busy(session->arg))
 		return;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBROKER_A_CLUSTER_CONTROLLER, id);
@@ -552,22 +546,10 @@ static bool some_election_waits(struct kbd_session *session, const struct kbd_st
 	session->waits = false;
 	for (i = 0; self && i < self->replicas.count && !session->waits; i++) {
 		ref = &self->replicas.ref[i];
-		session->waits = kbd_contests_include(state,
-						      &ref->topic->partition[ref->partition]);
+		session->waits = kbd_partition_is_vacant(&ref->topic->partition[ref->partition],
+							 &state->brokers);
 	}
 	return session->waits;
-}
-
-/* Copy one log's report, omitting the attributes that a controller at @level might not know. */
-static void put_tail(struct kbd_buf *buf, const struct kbd_attr *tail, u32 level)
-{
-	size_t nest = kbd_nest(buf, tail->type), pos = 0;
-	struct kbd_attr attr;
-
-	while (kbd_each(tail->data, tail->len, &pos, &attr))
-		if (level >= KBD_HISTORY_LEVEL || attr.type <= KBROKER_A_REPLICA_LAST_EPOCH)
-			kbd_put(buf, attr.type, attr.data, attr.len);
-	kbd_nest_end(buf, nest);
 }
 
 /* Report the log ends for pending elections. Repeat that, because the controller does not persist them (compare.h). */
@@ -588,7 +570,7 @@ static void report_tails(struct kbd_session *session)
 		kbd_begin(&buf, KBD_TAILS);
 		put_self(session, &buf);
 		while (buf.len < FOUND_BYTES && kbd_each(tails.data, tails.len, &pos, &attr))
-			put_tail(&buf, &attr, state->level);
+			kbd_put(&buf, attr.type, attr.data, attr.len);
 		ask(session, &buf);
 	}
 	kbd_buf_free(&tails);
@@ -693,7 +675,7 @@ static void report_listeners(struct kbd_session *session)
 		return;
 	kbd_begin(&buf, KBD_LISTEN);
 	put_self(session, &buf);
-	kbd_put(&buf, KBD_A_LISTENERS, session->routes.report.data, session->routes.report.len);
+	kbd_put(&buf, KBD_A_LISTENERS, session->routes.own.data, session->routes.own.len);
 	ask(session, &buf);
 }
 
@@ -720,8 +702,6 @@ static bool keeps_refusing(struct kbd_session *session)
 
 static void put_drain(struct kbd_session *session, struct kbd_buf *buf)
 {
-	if (kbd_controller_state(session->ctl)->level < KBD_DRAIN_LEVEL)
-		return;
 	if (session->kernel.queues)
 		kbd_put_u32(buf, KBD_A_DRAIN_MS, session->kernel.drain_ms);
 	if (session->kernel.drained)
@@ -758,7 +738,7 @@ static bool join_isrs(struct kbd_session *session, struct asked *asked, const st
 	size_t nest;
 	u16 type;
 
-	if (kbd_controller_state(session->ctl)->level < 2 || kbd_decode(&msg, attrs->data, attrs->len, why) ||
+	if (kbd_decode(&msg, attrs->data, attrs->len, why) ||
 	    !msg.attr[KBROKER_A_REQUEST_TOPIC_ID].data || kbd_u8(&msg.attr[KBROKER_A_REQUEST_LOST]))
 		return false;
 	if (!buf->len) {
@@ -847,15 +827,7 @@ void kbd_session_request(struct kbd_session *session, u64 id, const struct kbd_b
 		kbd_copy(&buf, attrs->data, attrs->len);
 		if (kind == KBROKER_REQUEST_KIND_TOPIC_NEW)
 			kbd_request_put_topic_id(session->kernel.incarnation, id, &buf);
-		kbd_assign_inactive(state, &buf);
 		put_self(session, &buf);
-	}
-	if (kbd_request_is_too_new(state, &buf)) {
-		asked->answered = true;
-		asked->err = EOPNOTSUPP;
-		snprintf(asked->text, sizeof(asked->text), "%s", kbd_level_low);
-		kbd_buf_free(&buf);
-		return;
 	}
 	ask(session, &buf);
 	asked->token = session->token;
@@ -1039,21 +1011,17 @@ static int begin(struct kbd_session *session, const struct kbd_kernel *kernel)
 }
 
 /*
- * Whether the kernel module is too old for the cluster's feature level. Such a module would delete records of
- * compacted topics,
- * so its broker must stay out of the cluster. The session sends no heartbeats, and the broker is fenced.
+ * Whether the module is too old for the cluster's level. It would misread what the other brokers
+ * write, so the session tells it nothing and sends no heartbeats, and its broker is fenced.
  */
 static bool is_too_old(struct kbd_session *session)
 {
-	u32 level = kbd_controller_state(session->ctl)->level;
-	bool too_old = level >= 2 && session->kernel.level < level && session->kernel.level < KBD_MODULE_LEVEL;
-	char text[KBD_WHY_SIZE];
+	u32 level = MAX(kbd_controller_state(session->ctl)->level, KBD_LEVEL_MIN);
+	bool too_old = session->kernel.level < MIN(level, KBD_MODULE_LEVEL);
 
-	if (too_old && !session->too_old) {
-		snprintf(text, sizeof(text),
-			 "the kernel module is older than the cluster: load the module of this version");
-		session->ops->log(session->arg, text);
-	}
+	if (too_old && !session->too_old)
+		session->ops->log(session->arg,
+				  "the module is too old for the cluster: run 'kbroker upgrade'");
 	session->too_old = too_old;
 	return too_old;
 }
@@ -1103,7 +1071,8 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	if (is_halted(session) || is_too_old(session) || has_left(session))
 		return;
 	if (session->epoch < 0) {
-		if (now_ms - session->asked_ms >= (session->registering ? ASK_AGAIN_MS : ASK_MS))
+		if (kbd_state_is_usable(kbd_controller_state(session->ctl)) &&
+		    now_ms - session->asked_ms >= (session->registering ? ASK_AGAIN_MS : ASK_MS))
 			ask_register(session);
 		tell_controller(session);
 		return;

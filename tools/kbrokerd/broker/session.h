@@ -30,7 +30,7 @@ struct kbd_session;
  * @outdated: its directory is an old copy, as far as the daemon knows (generations.h)
  * @restored: it was such a copy, and its replicas have not all caught up since
  * @moved: it runs in another directory than the one that daemon.conf names
- * @level: highest cluster feature level that the module supports; 0 for the first release
+ * @level: highest cluster feature level that the module supports
  * @full: its disk has no room for new records
  * @queues: it has had a queue since its start, or has a device open for writing
  * @drain_ms: with @queues, how long a planned change of a leader waits for jobs

@@ -8,8 +8,6 @@
 
 /* The stored users, ACLs and quotas are split into updates of about this size. */
 #define ENTRIES_BYTES	16384
-/* Lowest module level that accepts KBROKER_A_CLUSTER_PARTIAL */
-#define PARTIAL_LEVEL	10
 
 int kbd_tell(struct kbd_session *session, enum kbd_tell what, struct kbd_buf *buf)
 {
@@ -100,25 +98,20 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 {
 	bool fenced = kbd_broker_find((struct kbd_brokers *)&state->brokers,
 				      session->kernel.id)->fenced;
-	/* Modules below level 2 do not know KBROKER_A_CLUSTER_AGREED_LEVEL. */
-	u32 level = session->kernel.level >= 2 && state->level >= 2 ? state->level : 0;
-	bool partial = more && session->kernel.level >= PARTIAL_LEVEL &&
-		       (!session->told_epoch || session->told_partial);
+	bool partial = more && (!session->told_epoch || session->told_partial);
 	struct kbd_buf buf = { 0 };
 	int err;
 
-	if (session->told_epoch && session->told_fenced == fenced && session->told_level == level &&
-	    session->told_partial == partial)
+	if (session->told_epoch && session->told_fenced == fenced &&
+	    session->told_level == state->level && session->told_partial == partial)
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u64(&buf, KBROKER_A_CLUSTER_BROKER_EPOCH, session->epoch);
 	kbd_put_u8(&buf, KBROKER_A_CLUSTER_FENCED, fenced);
-	if (level)
-		kbd_put_u32(&buf, KBROKER_A_CLUSTER_AGREED_LEVEL, level);
+	kbd_put_u32(&buf, KBROKER_A_CLUSTER_AGREED_LEVEL, state->level);
 	if (partial)
 		kbd_put(&buf, KBROKER_A_CLUSTER_PARTIAL, "", 0);
-	if ((session->demoted || session->kernel.restored) &&
-	    session->kernel.level >= KBD_GENERATIONS_LEVEL)
+	if (session->demoted || session->kernel.restored)
 		kbd_put(&buf, KBROKER_A_CLUSTER_RESTORED, NULL, 0);
 	/* The kernel refuses the update if the broker has been restarted in the meantime. */
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
@@ -126,7 +119,7 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 	if (!err) {
 		session->told_epoch = true;
 		session->told_fenced = fenced;
-		session->told_level = level;
+		session->told_level = state->level;
 		session->told_partial = partial;
 	}
 	return err;
@@ -148,8 +141,7 @@ int kbd_tell_lacking(struct kbd_session *session, bool lacking)
 	struct kbd_buf buf = { 0 };
 	int err;
 
-	/* Modules below level 2 do not know KBROKER_A_CLUSTER_LACKS_TOPICS. */
-	if (session->kernel.level < 2 || session->told_lacking == lacking)
+	if (session->told_lacking == lacking)
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u8(&buf, KBROKER_A_CLUSTER_LACKS_TOPICS, lacking);
@@ -193,7 +185,7 @@ static void copy_configs(struct kbd_topic *to, const struct kbd_topic *from)
 		kbd_topic_set_config(to, from->config[i].name, from->config[i].value);
 }
 
-/* Send the cluster-wide default configs. A module of the first release supports none. */
+/* Send the cluster-wide default configs. */
 int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state)
 {
 	const struct kbd_topic *now = &state->defaults;
@@ -202,7 +194,7 @@ int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state
 	unsigned int i;
 	int err;
 
-	if (session->kernel.level < 1 || same_configs(now, told))
+	if (same_configs(now, told))
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put(&buf, KBROKER_A_BROKER_DECIDED, "", 0);
@@ -238,8 +230,6 @@ int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state)
 	size_t nest;
 	int err = 0;
 
-	if (session->kernel.level < KBD_ENTRIES_LEVEL || !now->index)
-		return 0;
 	if (now->index == told->index) {
 		if (!session->told_entries)
 			kbd_entries_copy(told, now);
@@ -280,12 +270,6 @@ int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state)
 	return 0;
 }
 
-/* Whether the replication factor has changed. Only modules from level 6 on accept such a change. */
-static bool new_factor(const struct kbd_session *session, const struct kbd_topic *topic, const struct kbd_topic *told)
-{
-	return session->kernel.level >= KBD_GOALS_LEVEL && topic->factor != told->factor;
-}
-
 static bool same_topic(const struct kbd_topic *a, const struct kbd_topic *b)
 {
 	return a->partitions == b->partitions && a->uid == b->uid && a->gid == b->gid &&
@@ -298,25 +282,19 @@ static bool is_vital(const char *name)
 	return !strcmp(name, "min.insync.replicas") || !strcmp(name, "flush.policy");
 }
 
-/*
- * Append either the vital configs or the others, including deletions of those that only @told has. Omit configs that
- * the module is too old for, because it would refuse the whole topic.
- */
-static void put_configs(struct kbd_session *session, struct kbd_buf *buf,
-			const struct kbd_topic *topic, const struct kbd_topic *told, bool vital)
+/* Append either the vital configs or the others, and delete those that only @told has. */
+static void put_configs(struct kbd_buf *buf, const struct kbd_topic *topic,
+			const struct kbd_topic *told, bool vital)
 {
 	unsigned int i;
 
 	for (i = 0; i < topic->configs; i++)
-		if (is_vital(topic->config[i].name) == vital &&
-		    kbd_config_level(topic->config[i].name, topic->config[i].value) <=
-		    session->kernel.level)
+		if (is_vital(topic->config[i].name) == vital)
 			put_config(buf, KBROKER_A_TOPIC_CONFIG, topic->config[i].name,
 				   topic->config[i].value);
 	for (i = 0; told && i < told->configs; i++)
 		if (is_vital(told->config[i].name) == vital &&
-		    !kbd_topic_config(topic, told->config[i].name) &&
-		    kbd_config_level(told->config[i].name, NULL) <= session->kernel.level)
+		    !kbd_topic_config(topic, told->config[i].name))
 			put_config(buf, KBROKER_A_TOPIC_CONFIG, told->config[i].name, NULL);
 }
 
@@ -358,10 +336,10 @@ static int tell_vital(struct kbd_session *session, const struct kbd_topic *topic
 		kbd_put_u32(&buf, KBROKER_A_TOPIC_GID, topic->gid);
 	if (topic->mode != KBD_UNSET)
 		kbd_put_u16(&buf, KBROKER_A_TOPIC_MODE, topic->mode);
-	put_configs(session, &buf, topic, told, true);
+	put_configs(&buf, topic, told, true);
 	if (all)
-		put_configs(session, &buf, topic, told, false);
-	if (!told || new_factor(session, topic, told))
+		put_configs(&buf, topic, told, false);
+	if (!told || topic->factor != told->factor)
 		kbd_put_u16(&buf, KBROKER_A_TOPIC_REPLICATION_FACTOR, topic->factor);
 	if (!told && topic->undeleted)
 		kbd_put_u32(&buf, KBROKER_A_TOPIC_UNDELETED, topic->undeleted);
@@ -376,7 +354,7 @@ static int tell_others(struct kbd_session *session, const struct kbd_topic *topi
 
 	begin_topic(&buf, topic);
 	len = buf.len;
-	put_configs(session, &buf, topic, told, false);
+	put_configs(&buf, topic, told, false);
 	if (buf.len > len)
 		return kbd_tell(session, KBD_TELL_TOPIC, &buf);
 	kbd_buf_free(&buf);
@@ -401,7 +379,7 @@ static int tell_topic(struct kbd_session *session, const struct kbd_topic *topic
 		session->growing = true;
 		err = kbd_tell_lacking(session, true);
 	}
-	if (!err && (!apart || !told || !same_vital(topic, told) || new_factor(session, topic, told)))
+	if (!err && (!apart || !told || !same_vital(topic, told) || topic->factor != told->factor))
 		err = tell_vital(session, topic, told, !apart);
 	if (apart && !err)
 		err = tell_others(session, topic, told);
@@ -435,7 +413,7 @@ static int tell_if_gone(struct kbd_session *session, const struct kbd_state *sta
 		return 0;
 	begin_topic(&buf, told);
 	deleted = kbd_deleted_find(state, told->name, id);
-	if (deleted && deleted->purge && session->kernel.level >= 1)
+	if (deleted && deleted->purge)
 		kbd_put(&buf, KBROKER_A_TOPIC_NOW, NULL, 0);
 	err = kbd_tell(session, KBD_TELL_TOPIC_GONE, &buf);
 	if (!err)
@@ -449,10 +427,7 @@ static int tell_if_other(struct kbd_session *session, const struct kbd_state *st
 	const struct kbd_topic *topic = kbd_topic_by_id(state, id);
 	struct kbd_topic *told = kbd_topic_by_id(session->told, id);
 
-	if (!topic || (told && same_topic(topic, told) && !new_factor(session, topic, told)))
-		return 0;
-	/* A first-release module would treat a restored topic as new, and its empty logs as complete. */
-	if (!told && topic->undeleted && session->kernel.level < 1)
+	if (!topic || (told && same_topic(topic, told) && topic->factor == told->factor))
 		return 0;
 	return tell_topic(session, topic, told);
 }
@@ -483,7 +458,6 @@ int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state)
  * struct chunk - partitions that are sent to the kernel in one message
  * @session: the session
  * @leads: only partitions that this broker leads; otherwise only the others
- * @minimum: include min.insync.replicas; the module supports it, and each change of it makes a new partition state
  * @told: cache of the last partition's topic in @session->told
  * @buf: the message
  * @refs: the partitions in @buf
@@ -491,7 +465,6 @@ int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state)
 struct chunk {
 	struct kbd_session *session;
 	bool leads;
-	bool minimum;
 	const struct kbd_topic *told;
 	struct kbd_buf buf;
 	struct kbd_refs refs;
@@ -535,7 +508,7 @@ static void put_reassignment(const struct kbd_session *session, struct kbd_buf *
 	kbd_put_u16(buf, KBROKER_A_REPLICA_ITEM_REMOVING, removing);
 	if (kbd_partition_is_paced(part))
 		kbd_put_u64(buf, KBROKER_A_REPLICA_ITEM_MOVE_RATE, kbd_controller_state(session->ctl)->goals.rate);
-	if (session->kernel.level >= 2 && kbd_partition_added(part, session->kernel.id) > 0)
+	if (kbd_partition_added(part, session->kernel.id) > 0)
 		kbd_put_u32(buf, KBROKER_A_REPLICA_ITEM_ADDED_EPOCH,
 			    kbd_partition_added(part, session->kernel.id));
 }
@@ -552,12 +525,8 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 	/* Cache the lookup, because the partitions of a topic are usually adjacent. */
 	if (!chunk->told || memcmp(chunk->told->id, topic->id, KBD_UUID_SIZE))
 		chunk->told = kbd_topic_by_id(chunk->session->told, topic->id);
-	if (!chunk->told) {
-		/* The kernel lacks this topic (see tell_if_other()), so let another replica lead. */
-		if (leads && part->isr.count > 1)
-			kbd_ask_resign(chunk->session, &(struct kbd_ref){ topic, number });
+	if (!chunk->told)
 		return 0;
-	}
 	if (chunk->told->applied[number] == part->partition_epoch)
 		return 0;
 	if (!chunk->refs.count)
@@ -572,9 +541,9 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 	kbd_put_set(&chunk->buf, KBROKER_A_REPLICA_ITEM_REPLICAS, &part->replicas);
 	kbd_put_set(&chunk->buf, KBROKER_A_REPLICA_ITEM_ISR, &part->isr);
 	kbd_put_set(&chunk->buf, KBROKER_A_REPLICA_ITEM_ELR, &part->elr);
-	if (chunk->minimum)
-		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS, kbd_partition_minimum(part));
-	if (chunk->session->kernel.level >= 1 && part->target.count)
+	kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS,
+		    kbd_partition_minimum(part));
+	if (part->target.count)
 		put_reassignment(chunk->session, &chunk->buf, part);
 	barred = kbd_partition_barred(part, &kbd_controller_state(chunk->session->ctl)->brokers);
 	if (barred)
@@ -600,10 +569,7 @@ static int chunk_add_dirty(struct chunk *chunk, const struct kbd_state *state,
 /* Partitions that this broker follows come first: that lets other brokers lead them sooner. */
 int kbd_tell_replicas(struct kbd_session *session, const struct kbd_state *state)
 {
-	struct chunk chunk = {
-		.session = session,
-		.minimum = state->level >= 1 && session->kernel.level >= 1,
-	};
+	struct chunk chunk = { .session = session };
 	int err = 0, round;
 	unsigned int i;
 	u32 number;

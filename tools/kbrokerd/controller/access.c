@@ -66,7 +66,7 @@ static const char *config_of(const struct kbd_state *state, const struct kbd_mem
 	return kbd_topic_config(&state->defaults, name) ?: unset;
 }
 
-/* Return: false if broker @at is not active, or has not reported at this level yet. */
+/* Return: false if broker @at is not active, or has not reported its configs yet. */
 static bool read_side(struct side *side, const struct kbd_state *state, unsigned int at)
 {
 	const struct kbd_member *of = state->member[at];

@@ -83,13 +83,6 @@ static void contest_add(struct kbd_contests *next, const struct kbd_contests *al
 	memcpy(contest->topic, topic->id, KBD_UUID_SIZE);
 }
 
-bool kbd_contests_include(const struct kbd_state *state, const struct kbd_partition *part)
-{
-	if (state->level >= KBD_GENERATIONS_LEVEL)
-		return kbd_partition_is_vacant(part, &state->brokers);
-	return kbd_partition_waits(part, &state->brokers);
-}
-
 static void contests_update(struct kbd_contests *all, const struct kbd_state *state, u64 now_ms)
 {
 	struct kbd_contests next = { .current = true, .patience_ms = all->patience_ms };
@@ -102,7 +95,7 @@ static void contests_update(struct kbd_contests *all, const struct kbd_state *st
 	for (i = 0; i < state->topics; i++) {
 		for (number = 0; number < state->by_id[i]->partitions; number++) {
 			part = &state->by_id[i]->partition[number];
-			if (kbd_contests_include(state, part))
+			if (kbd_partition_is_vacant(part, &state->brokers))
 				contest_add(&next, all, state->by_id[i], number,
 					    kbd_partition_waits(part, &state->brokers), now_ms);
 		}
@@ -262,10 +255,9 @@ static s32 choose_unclean(const struct kbd_contests *all, const struct kbd_state
 					    &contest->tails, awaited);
 }
 
-bool kbd_contests_is_unclean(const struct kbd_state *state, const struct kbd_message *msg)
+bool kbd_contests_is_unclean(const struct kbd_message *msg)
 {
-	return state->level >= KBD_GENERATIONS_LEVEL && msg->kind == KBD_ELECT &&
-	       kbd_u8(&msg->attr[KBD_A_UNCLEAN]);
+	return msg->kind == KBD_ELECT && kbd_u8(&msg->attr[KBD_A_UNCLEAN]);
 }
 
 bool kbd_contests_delay(struct kbd_contests *all, const struct kbd_state *state,

@@ -3,8 +3,8 @@
  * The controller's elections after an outage. If all active replicas that may lead a partition have stopped uncleanly,
  * their brokers report where their logs end, and election.c compares the reports.
  *
- * From level 10 on, the brokers report every leaderless partition, so that an unclean election gets
- * the best log that is left, and not an old copy that happens to be the first replica.
+ * The brokers report every leaderless partition, so that an unclean election gets the best log that
+ * is left, and not an old copy that happens to be the first replica.
  *
  * Reports and times are not part of the replicated state: brokers repeat their reports, and a new controller starts the
  * wait again.
@@ -29,8 +29,6 @@ struct kbd_contests {
 };
 
 void kbd_contests_clear(struct kbd_contests *all);
-/** kbd_contests_include() - whether the brokers report their logs of @part */
-bool kbd_contests_include(const struct kbd_state *state, const struct kbd_partition *part);
 /** kbd_contests_hear() - note a broker's message of kind KBD_TAILS */
 void kbd_contests_hear(struct kbd_contests *all, const struct kbd_state *state, const struct kbd_message *msg,
 		       u64 now_ms);
@@ -45,8 +43,8 @@ void kbd_contests_hear(struct kbd_contests *all, const struct kbd_state *state, 
 unsigned int kbd_contests_decide(struct kbd_contests *all, const struct kbd_state *state, u64 now_ms,
 				 u64 wait_ms, struct kbd_buf *buf, unsigned int *late);
 
-/** kbd_contests_is_unclean() - whether @msg is an unclean election that compares the logs */
-bool kbd_contests_is_unclean(const struct kbd_state *state, const struct kbd_message *msg);
+/** kbd_contests_is_unclean() - whether @msg is an unclean election, which compares the logs */
+bool kbd_contests_is_unclean(const struct kbd_message *msg);
 /** kbd_contests_delay() - whether that election should wait for the report of an active broker */
 bool kbd_contests_delay(struct kbd_contests *all, const struct kbd_state *state,
 			const struct kbd_message *msg, u64 now_ms);

@@ -785,7 +785,7 @@ void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *f
 
 bool kbd_controller_delays(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms)
 {
-	return kbd_contests_is_unclean(ctl->state, msg) &&
+	return kbd_contests_is_unclean(msg) &&
 	       kbd_contests_delay(&ctl->contests, ctl->state, msg, now_ms);
 }
 
@@ -820,6 +820,11 @@ static void answer_waiting(struct kbd_controller *ctl)
 unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms)
 {
 	take_time(ctl, now_ms);
+	/* The brokers' heartbeats are not handled yet, so their sessions begin afterwards. */
+	if (!kbd_state_is_usable(ctl->state)) {
+		ctl->sessions = 0;
+		return TICK_MS;
+	}
 	kbd_drains_tick(&ctl->drains, ctl->state, now_ms);
 	answer_waiting(ctl);
 	kbd_reconcile_tick(&ctl->reconciler, ctl->state, ctl->leads, now_ms);
@@ -833,15 +838,6 @@ unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms)
 	return TICK_MS;
 }
 
-/* Whether @msg needs a higher feature level than the cluster has. Older daemons would exit on such an entry. */
-static bool too_new(const struct kbd_controller *ctl, const struct kbd_message *msg)
-{
-	/* Any level is safe for the first entry, since no other daemon has joined yet. */
-	if (msg->kind == KBD_UPGRADE || !ctl->state->index)
-		return false;
-	return msg->level > ctl->state->level;
-}
-
 /* Append a request to the log, or only validate it. A new topic without a UUID gets one here. */
 static void command(struct kbd_controller *ctl, u64 call, const struct kbd_message *msg,
 		    const void *data, size_t len)
@@ -851,10 +847,6 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 	struct kbd_buf buf = { 0 };
 	int err;
 
-	if (too_new(ctl, msg)) {
-		answer(ctl, call, EOPNOTSUPP, -1, kbd_level_low);
-		return;
-	}
 	if (kbd_u8(&msg->attr[KBROKER_A_REQUEST_VALIDATE])) {
 		kbd_validate(ctl->state, msg, &result);
 		kbd_put_u16(&buf, KBROKER_A_REQUEST_REPLICATION_FACTOR, result.factor);
@@ -866,7 +858,7 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 		answer(ctl, call, EAGAIN, -1, "too many requests are waiting for the controller; try again later");
 		return;
 	}
-	if (kbd_contests_is_unclean(ctl->state, msg))
+	if (kbd_contests_is_unclean(msg))
 		kbd_contests_name_leaders(&ctl->contests, ctl->state, msg, ctl->ticked_ms, &buf);
 	else
 		kbd_copy(&buf, data, len);
@@ -894,9 +886,7 @@ static void answer_progress(struct kbd_controller *ctl, u64 call, const struct k
 {
 	struct kbd_result result;
 
-	if (ctl->state->level < KBD_GOALS_LEVEL)
-		answer(ctl, call, EOPNOTSUPP, -1, kbd_level_low);
-	else if (msg->kind == KBD_PROGRESS)
+	if (msg->kind == KBD_PROGRESS)
 		kbd_reconcile_answer(&ctl->reconciler, ctl->state, call, NULL, now_ms);
 	else if (!kbd_reconcile_try(&ctl->reconciler, ctl->state, call, msg, now_ms, &result))
 		answer(ctl, call, result.err, -1, result.text);

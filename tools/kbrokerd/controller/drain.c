@@ -96,8 +96,7 @@ static u32 longest_timeout(const struct kbd_drains *all, const struct kbd_state 
 
 bool kbd_drains_needed(const struct kbd_drains *all, const struct kbd_state *state)
 {
-	return state->level >= KBD_DRAIN_LEVEL &&
-	       (all->first || all->now_ms < all->listen_ms || longest_timeout(all, state));
+	return all->first || all->now_ms < all->listen_ms || longest_timeout(all, state);
 }
 
 static bool is_healthy(const struct kbd_state *state, s32 id)

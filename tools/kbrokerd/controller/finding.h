@@ -6,7 +6,7 @@
 #include "kbrokerd/state/encode.h"
 
 /**
- * struct kbd_finding - a finding without its text. The last three members need level 8
+ * struct kbd_finding - a finding without its text
  * @kind: its kind
  * @node: the node that it concerns, or KBD_NO_BROKER
  * @command: the command that fixes it, on @node if there is one; or NULL

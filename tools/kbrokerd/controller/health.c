@@ -168,10 +168,8 @@ static void report_unreached(struct kbd_buf *buf, const struct kbd_state *state,
 	};
 	const char *error = facts->unreached[at] ?: "an earlier attempt failed";
 
-	if (state->level >= KBD_CONDITION_LEVEL) {
-		finding.probe = kbd_probe_kind_name(KBD_PROBE_PEER);
-		finding.error = error;
-	}
+	finding.probe = kbd_probe_kind_name(KBD_PROBE_PEER);
+	finding.error = error;
 	kbd_finding_put(buf, &finding, UNREACHED, finding.node, state->member[at]->address,
 			state->member[at]->port, error);
 }
@@ -323,26 +321,23 @@ static void count_partitions(struct tally *tally, const struct kbd_state *state)
 }
 
 /* A finding about one partition; @name is the room for its name */
-static struct kbd_finding about(const struct kbd_state *state, enum kbd_finding_kind kind,
-				const struct kbd_ref *ref, char name[PARTITION_SIZE])
+static struct kbd_finding about(enum kbd_finding_kind kind, const struct kbd_ref *ref,
+				char name[PARTITION_SIZE])
 {
 	snprintf(name, PARTITION_SIZE, "%s/%u", ref->topic->name, ref->partition);
-	return (struct kbd_finding) {
-		kind, KBD_NO_BROKER, .partition = state->level >= KBD_CONDITION_LEVEL ? name : NULL
-	};
+	return (struct kbd_finding) { kind, KBD_NO_BROKER, .partition = name };
 }
 
 /* Report the partitions in @some. @one and @many are the singular and plural predicate of the sentence. */
-static void report_some(struct kbd_buf *buf, const struct kbd_state *state,
-			enum kbd_finding_kind kind, const struct some *some, const char *command,
-			const char *one, const char *many, const char *advice)
+static void report_some(struct kbd_buf *buf, enum kbd_finding_kind kind, const struct some *some,
+			const char *command, const char *one, const char *many, const char *advice)
 {
 	struct kbd_finding finding;
 	char name[PARTITION_SIZE];
 
 	if (!some->count)
 		return;
-	finding = about(state, kind, &some->first, name);
+	finding = about(kind, &some->first, name);
 	finding.command = command;
 	if (some->count == 1)
 		kbd_finding_put(buf, &finding, "Partition %s %s.%s", name, one, advice);
@@ -351,8 +346,7 @@ static void report_some(struct kbd_buf *buf, const struct kbd_state *state,
 		       some->count, many, name, advice);
 }
 
-static void judge_leaderless(struct kbd_buf *buf, const struct kbd_state *state,
-			     const struct tally *tally)
+static void judge_leaderless(struct kbd_buf *buf, const struct tally *tally)
 {
 	char ids[KBD_SET_TEXT_SIZE], advice[256] = " The controller is comparing the logs.";
 	bool one = tally->last_in_sync.count == 1;
@@ -365,7 +359,7 @@ static void judge_leaderless(struct kbd_buf *buf, const struct kbd_state *state,
 			       one ? "was" : "were");
 	if (tally->vacant)
 		snprintf(advice + len, sizeof(advice) - len, GIVE_UP, one ? "it has" : "they have");
-	report_some(buf, state, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
+	report_some(buf, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
 		    "have no leader", advice);
 }
 
@@ -374,31 +368,31 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 	char command[KBD_FINDING_TEXT_MAX + 1] = "", advice[KBD_WHY_SIZE] = "";
 	const struct kbd_ref *behind = &tally->behind.first;
 
-	judge_leaderless(buf, state, tally);
+	judge_leaderless(buf, tally);
 	if (tally->orphans.count)
 		snprintf(command, sizeof(command), "kbroker cluster elect --unclean -- %s/%u",
 			 tally->orphans.first.topic->name, tally->orphans.first.partition);
-	report_some(buf, state, KBD_FOUND_ORPHANS, &tally->orphans, command,
+	report_some(buf, KBD_FOUND_ORPHANS, &tally->orphans, command,
 		    "has no replica with all committed records",
 		    "have no replica with all committed records",
 		    tally->orphans.count == 1 ? UNCLEAN : UNCLEAN UNCLEAN_ALL);
-	report_some(buf, state, KBD_FOUND_READ_ONLY, &tally->read_only, NULL,
+	report_some(buf, KBD_FOUND_READ_ONLY, &tally->read_only, NULL,
 		    "refuses writes with acks=all", "refuse writes with acks=all",
 		    " Too few replicas are in sync.");
 	if (tally->behind.count)
 		snprintf(advice, sizeof(advice),
 			 " Its ISR lacks broker %d. If this persists, run 'kbroker broker status' there.",
 			 find_behind(&behind->topic->partition[behind->partition]));
-	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
+	report_some(buf, KBD_FOUND_BEHIND, &tally->behind, NULL,
 		    "has a replica that is not in sync", "have replicas that are not in sync",
 		    advice);
 	if (tally->few_replicas.count)
 		snprintf(command, sizeof(command), "kbroker topic alter --replication-factor %u -- %s",
 			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR),
 			 tally->few_replicas.first.topic->name);
-	report_some(buf, state, KBD_FOUND_FEW_REPLICAS, &tally->few_replicas, command,
+	report_some(buf, KBD_FOUND_FEW_REPLICAS, &tally->few_replicas, command,
 		    "has fewer replicas than usual", "have fewer replicas than usual", "");
-	report_some(buf, state, KBD_FOUND_FEW_RACKS, &tally->few_racks,
+	report_some(buf, KBD_FOUND_FEW_RACKS, &tally->few_racks,
 		    "kbroker cluster rebalance", "could be in more racks",
 		    "could be in more racks", "");
 }
@@ -419,7 +413,7 @@ static void judge_controller(struct kbd_buf *buf, const struct kbd_state *state,
 		       "The cluster is being recovered. No partition has a leader until all brokers have started and reported their logs.");
 	if (!facts->lost.topic)
 		return;
-	lost = about(state, KBD_FOUND_LOST_LOG, &facts->lost, name);
+	lost = about(KBD_FOUND_LOST_LOG, &facts->lost, name);
 	kbd_finding_put(buf, &lost, LOST_LOG, name);
 }
 

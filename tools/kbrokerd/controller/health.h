@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The assessment of a cluster's health (from feature level 7 on): what is wrong, how to fix it, and how many more
+ * The assessment of a cluster's health: what is wrong, how to fix it, and how many more
  * nodes may fail.
  * "kbroker cluster status", "maintenance", "leave", the web page and the metrics all show this assessment. The code
  * does no I/O and reads no clock; checkup.c collects the facts that the replicated state lacks.

@@ -219,8 +219,7 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 	else if (state->goals.heal && survey->aims.outage)
 		snprintf(text, MESSAGE_SIZE,
 			 "healing waits while several nodes are down: start or repair them, or %s",
-			 state->level >= KBD_REPLACE_LEVEL ? "replace them with 'kbroker cluster heal --now LIST'" :
-							     "remove them with 'kbroker cluster leave --id N'");
+			 "replace them with 'kbroker cluster heal --now LIST'");
 	else if (cast && cast->cramped)
 		snprintf(text, MESSAGE_SIZE,
 			 "the brokers remain unbalanced, since moves fill no disk beyond %d %%: free disk space, or add a node",

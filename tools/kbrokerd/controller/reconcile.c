@@ -628,7 +628,7 @@ void kbd_reconcile_tick(struct kbd_reconciler *reconciler, const struct kbd_stat
 		reconciler->trial = NULL;
 	}
 	kbd_verdicts_follow(&reconciler->verdicts, state, now_ms);
-	if (!leads || state->level < KBD_GOALS_LEVEL || now_ms < reconciler->round_ms)
+	if (!leads || now_ms < reconciler->round_ms)
 		return;
 	kbd_verdicts_observe(&reconciler->verdicts, state, reconciler->ops, reconciler->arg,
 			     now_ms);

@@ -429,7 +429,7 @@ void kbd_verdicts_observe(struct kbd_verdicts *verdicts, const struct kbd_state 
 	u32 step_ms;
 
 	kbd_verdicts_follow(verdicts, state, now_ms);
-	if (state->level < KBD_CONDITION_LEVEL || !ops->condition)
+	if (!ops->condition)
 		return;
 	if (!verdicts->observed_ms)
 		begin_observing(verdicts, now_ms);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The controller's verdicts on the brokers (level 8). It finds symptoms in their conditions, and
+ * The controller's verdicts on the brokers. It finds symptoms in their conditions, and
  * turns those that last into the flags of KBD_NODE_VERDICT. reconcile.c commits the flags,
  * election.c obeys them, and health.c names the symptoms. Documentation/operate/health.rst has the rules.
  */

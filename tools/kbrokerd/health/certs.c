@@ -122,8 +122,6 @@ void kbd_certs_put_own(struct kbd_certs *certs, struct kbd_buf *buf)
 	enum kt_expiry_state state;
 	size_t count = 0, i;
 
-	if (kbd_controller_state(certs->daemon->ctl)->level < KBD_CONDITION_LEVEL)
-		return;
 	put_tokens(buf, kbd_controller_state(certs->daemon->ctl), conf->self.id);
 	list_own(&certs->daemon->tls, &all);
 	if (*conf->broker)

@@ -114,10 +114,6 @@ void kbd_checkup_probe(void *daemon)
 
 void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
 {
-	if (kbd_controller_state(daemon->ctl)->level < KBD_HEALTH_LEVEL) {
-		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
-		return;
-	}
 	if (!kbd_u8(&msg->attr[KBD_A_THOROUGH])) {
 		answer(daemon, &(struct kbd_checkup) { .call = call });
 		return;

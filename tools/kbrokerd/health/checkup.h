@@ -2,7 +2,7 @@
 /*
  * The controller's handling of KBD_HEALTH. A thorough checkup uses no cached results: the controller commits an empty
  * entry, checks which members store it, and connects to each broker. The brokers' daemons connect to each broker too.
- * From level 8 on all nodes repeat their probes, and the answer waits for tries that are late.
+ * All nodes repeat their probes, and the answer waits for tries that are late.
  * health.c judges the result.
  */
 #ifndef _KBROKERD_CHECKUP_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One try of the path to another node (level 8). Heartbeats are small, so they also pass a link
+ * One try of the path to another node. Heartbeats are small, so they also pass a link
  * that drops the large packets of replication.
  *
  * The daemon sends a large frame on a new connection, and the other daemon returns it. With TLS,

@@ -529,8 +529,7 @@ static void follow_broker(struct kbd_probes *probes)
 	struct kbd_kernel kernel = { 0 };
 	int err = -ENODEV;
 
-	if (daemon->raft && daemon->kernel &&
-	    kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
+	if (daemon->raft && daemon->kernel && kbd_daemon_is_usable(daemon))
 		err = kbd_kernel_look(daemon->kernel, &kernel);
 	if (err == -EAGAIN || (err && !probes->active))
 		return;
@@ -627,7 +626,7 @@ void kbd_probes_condition(const struct kbd_probes *probes, struct kbd_condition 
 	add(probes, condition, &probes->disk, &probes->disk_helper.pace, true);
 	for (i = 0; i < PEERS; i++)
 		add(probes, condition, &probes->peer[i].record, &probes->peer[i].pace, true);
-	if (daemon->kernel && kbd_controller_state(daemon->ctl)->level >= KBD_OBSERVED_LEVEL) {
+	if (daemon->kernel) {
 		add(probes, condition, &probes->tokens, &probes->token_pace, false);
 		add(probes, condition, &probes->keys, &probes->token_pace, false);
 		kbd_kernel_delays(daemon->kernel, uv_now(&daemon->loop), condition);

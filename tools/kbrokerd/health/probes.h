@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Schedules a node's probes (level 8), and keeps their results for its condition (condition.h).
+ * Schedules a node's probes, and keeps their results for its condition (condition.h).
  * Two helper processes try the disk and the listeners (common/probe/probe.h), so the daemon never
  * waits for them. The daemon itself tries the paths to other nodes (echo.h).
  */

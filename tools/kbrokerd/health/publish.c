@@ -35,8 +35,7 @@ void kbd_publish_tick(struct kbd_daemon *daemon)
 	const char *address;
 
 	if (daemon->bulletin < 0 || now < daemon->bulletin_ms || !daemon->raft ||
-	    kbd_raft_leader(daemon->raft, &address) < 0 ||
-	    kbd_controller_state(daemon->ctl)->level < KBD_HEALTH_LEVEL)
+	    kbd_raft_leader(daemon->raft, &address) < 0 || !kbd_daemon_is_usable(daemon))
 		return;
 	daemon->bulletin_ms = now + interval_ms(daemon);
 	kbd_begin(&buf, KBD_HEALTH);

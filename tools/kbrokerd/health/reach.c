@@ -171,7 +171,7 @@ void kbd_reach_tick(struct kbd_reach *reach)
 {
 	struct kbd_daemon *daemon = reach->daemon;
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
-	bool tries = daemon->raft && (daemon->leads || daemon->session) && state->level >= KBD_HEALTH_LEVEL;
+	bool tries = daemon->raft && (daemon->leads || daemon->session);
 	/* Do not probe a cluster's only broker: it may serve only devices and need no listener. */
 	unsigned int count = tries && state->brokers.count > 1 ? state->brokers.count : 0, begun = 0, i;
 	u64 now_ms = uv_now(&daemon->loop);
@@ -249,7 +249,7 @@ static enum kbd_reach_result result_of(const struct kbd_reach *reach, s32 id)
 	const struct kbd_state *state = kbd_controller_state(reach->daemon->ctl);
 	int at = kbd_broker_place(state, id);
 
-	if (state->level < KBD_HEALTH_LEVEL || state->brokers.count < 2)
+	if (state->brokers.count < 2)
 		return KBD_REACH_YES;
 	return at >= 0 && reach->target[at].id == id ? reach->target[at].result : KBD_REACH_UNKNOWN;
 }

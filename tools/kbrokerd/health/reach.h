@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reachability probes of the brokers (level 7). A broker whose listener is missing or behind a firewall sends
+ * Reachability probes of the brokers. A broker whose listener is missing or behind a firewall sends
  * heartbeats and copies logs like any other, but no client could write to the partitions that it leads. So the
  * controller and the daemon of each broker connect once to each broker that becomes active, and again while that fails.
  * Only the controller's results move leaderships. The other daemons report theirs for the cluster's health.

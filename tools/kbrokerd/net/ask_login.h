@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds out whether a broker requires SASL. The listener itself is asked, because the cluster's state does not record
- * that, and daemons of older versions do not report it.
+ * Finds out whether a broker requires SASL. The listener itself is asked, because the
+ * cluster's state may not have it yet.
  */
 #ifndef _KBROKERD_NET_ASK_LOGIN_H
 #define _KBROKERD_NET_ASK_LOGIN_H

@@ -10,7 +10,7 @@
  *	client	mac, u8 purpose, u8 length, the client's address of that length
  *	server	one byte of zero
  *
- * From level 10 on, the client of a Raft connection adds the generation at which it knows the
+ * The client of a Raft connection adds the generation at which it knows the
  * server, and sets the highest bit of the purpose: be64 generation, be32 life, u8 binding.
  *
  * Daemons reuse the handshake's broker epoch field for their life number minus one. That number identifies a daemon's

@@ -13,7 +13,7 @@ enum kbd_purpose {
 	KBD_FOR_RAFT,		/* the Raft library's own messages */
 	KBD_FOR_BROKER,		/* handed to the brokers (broker_links.h); only with TLS */
 	KBD_FOR_DISCOVERY,	/* the server sends the members' addresses (discovery.h) */
-	KBD_FOR_ECHO,		/* level 8: the server returns each frame (echo.h) */
+	KBD_FOR_ECHO,		/* the server returns each frame (echo.h) */
 };
 
 #endif /* _KBROKERD_NET_PROOF_H */

@@ -13,7 +13,7 @@
 /*
  * The file has a line for the entries and one for the votes. Each fills a sector, so a power
  * cut during a write leaves the old line or the new one, and both may be written at once.
- * The line of the votes ends with @inherited, which version 0.4.0 neither writes nor reads.
+ * The line of the votes ends with @inherited, but a stored line may lack that field.
  */
 #define LINE_SIZE	512
 

@@ -17,7 +17,7 @@ void kbd_adopt_begin(struct kbd_state *state, const struct kbd_message *msg, str
 	const char *why = NULL;
 
 	if (state->level < KBD_ADOPT_LEVEL)
-		why = kbd_level_low;
+		why = KBD_WHY_LEVEL;
 	else if (state->next_epoch || state->recovering)
 		why = "only a new cluster can take over the topics of a broker";
 	else if (epoch > ADOPTED_EPOCH_MAX || configs->len > KBD_FOUND_TOPIC_MAX)

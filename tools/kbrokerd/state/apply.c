@@ -17,7 +17,7 @@
 
 /* Cap on epoch_floor (the first leader epoch of new partitions) at an upgrade; higher epochs are left for elections */
 #define EPOCH_FLOOR_MAX	(1 << 30)
-/* Highest broker epoch that a recovery accepts: modules up to 0.3.0 derive producer ids from broker epochs */
+/* Highest broker epoch that a recovery accepts */
 #define BROKER_EPOCH_MAX	(1LL << 34)
 #define OFFSETS_TOPIC	"__consumer_offsets"
 
@@ -465,7 +465,7 @@ static void apply_recover(struct kbd_applying *apply)
 	unsigned int i;
 
 	if (state->level < KBD_RECOVER_LEVEL)
-		return kbd_refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+		return kbd_refuse(apply, EOPNOTSUPP, KBD_WHY_LEVEL);
 	if (state->recovering && state->brokers.count)
 		return kbd_refuse(apply, EALREADY,
 				  "the recovery has begun, and waits for broker %d: start it, or restart it if it is running",
@@ -517,7 +517,7 @@ static void apply_listen(struct kbd_applying *apply)
 	kbd_open(&apply->msg->attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
 	broker = kbd_broker_find(&state->brokers, kbd_u32(&peer[KBROKER_A_PEER_ID]));
 	if (state->level < KBD_LISTENERS_LEVEL)
-		return kbd_refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+		return kbd_refuse(apply, EOPNOTSUPP, KBD_WHY_LEVEL);
 	if (!broker || broker->epoch != (s64)kbd_u64(&peer[KBROKER_A_PEER_EPOCH]))
 		return kbd_refuse(apply, ESTALE, "the broker has registered again in the meantime");
 	if (list->len > KBD_LISTENERS_BYTES)
@@ -534,7 +534,7 @@ static void apply_broker_set(struct kbd_applying *apply)
 	if (configs < 0)
 		return;
 	if (apply->state->level < 1)
-		return kbd_refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+		return kbd_refuse(apply, EOPNOTSUPP, KBD_WHY_LEVEL);
 	if (configs > (int)(KBD_CONFIGS_MAX - defaults->configs))
 		return kbd_refuse(apply, EINVAL, "a cluster can have at most %d configs for all brokers",
 				  KBD_CONFIGS_MAX);
@@ -556,7 +556,7 @@ static void apply_entries(struct kbd_applying *apply)
 	size_t pos = 0;
 
 	if (apply->state->level < KBD_ENTRIES_LEVEL)
-		return kbd_refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+		return kbd_refuse(apply, EOPNOTSUPP, KBD_WHY_LEVEL);
 	while (kbd_each(apply->msg->body, apply->msg->len, &pos, &attr)) {
 		if (attr.type != KBROKER_A_REQUEST_ENTRY)
 			continue;

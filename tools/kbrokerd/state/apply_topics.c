@@ -214,44 +214,6 @@ static unsigned int new_factor(const struct kbd_state *state, const char *name, 
 	return factor;
 }
 
-void kbd_assign_inactive(const struct kbd_state *state, struct kbd_buf *request)
-{
-	u32 words[KBROKER_ASSIGNMENT_MAX / sizeof(u32)], used = 0, first, count, i;
-	const struct kbd_topic *topic;
-	struct kbd_set replicas;
-	struct kbd_message msg;
-	struct kbd_order order;
-	char why[KBD_WHY_SIZE];
-	unsigned int factor;
-	const char *name;
-	const u8 *id;
-
-	if (state->level >= KBD_FILL_LEVEL || kbd_decode(&msg, request->data, request->len, why))
-		return;
-	id = msg.attr[KBROKER_A_REQUEST_TOPIC_ID].data;
-	if (!id || msg.attr[KBROKER_A_REQUEST_ASSIGNMENT].data)
-		return;
-	name = kbd_text(&msg.attr[KBROKER_A_REQUEST_TOPIC]);
-	count = kbd_u32(&msg.attr[KBROKER_A_REQUEST_PARTITIONS]);
-	factor = kbd_u16(&msg.attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
-	topic = kbd_topic_by_id(state, id);
-	first = topic ? topic->partitions : 0;
-	factor = topic ? topic->factor : new_factor(state, name, factor, true);
-	kbd_place_order(&state->brokers, &order);
-	if (count <= first || order.count >= factor ||
-	    count - first > sizeof(words) / sizeof(*words) / (1 + factor))
-		return;
-	kbd_place_fill(&state->brokers, &order, place_start(id), factor);
-	for (; first < count; first++) {
-		if (kbd_place(&state->brokers, &order, place_start(id), first, factor, &replicas))
-			return;
-		words[used++] = htobe32(factor);
-		for (i = 0; i < factor; i++)
-			words[used++] = htobe32(replicas.id[i]);
-	}
-	kbd_put(request, KBROKER_A_REQUEST_ASSIGNMENT, words, used * sizeof(*words));
-}
-
 /* From this level on, unequal partitions give a topic their largest factor, not their last one. */
 #define LARGEST_FACTOR_LEVEL	9
 

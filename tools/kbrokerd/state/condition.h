@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's condition: the results of its probes. From level 8 on a daemon's own heartbeat carries
+ * A node's condition: the results of its probes. A daemon's own heartbeat carries
  * it, every second and whenever a result changes. A condition has only measurements, and the
  * controller judges them. It is never replicated.
  */
@@ -12,8 +12,6 @@
 #define KBD_PROBES_MAX		16
 #define KBD_PROBE_NAME_MAX	127
 #define KBD_PROBE_ERROR_MAX	191
-/* The cluster level of the kinds from KBD_PROBE_TOKENS on, which observe and send no request */
-#define KBD_OBSERVED_LEVEL	9
 /* A KBD_PROBE_FOLLOWER covers this many seconds. */
 #define KBD_DELAY_SECONDS	30
 

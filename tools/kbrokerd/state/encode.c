@@ -9,7 +9,6 @@
 #include <linux/kbroker_netlink.h>
 
 #include "condition.h"
-#include "config_levels-gen.h"
 #include "encode.h"
 #include "entries.h"
 
@@ -227,7 +226,7 @@ enum kbd_form {
 	FORM_NEST,
 };
 
-/* The valid form of an attribute. @level is the lowest cluster level at which it may appear in the Raft log. */
+/* The valid form of an attribute */
 struct kbd_rule {
 	const char *name;
 	const struct kbd_rule *nest;
@@ -235,7 +234,6 @@ struct kbd_rule {
 	u16 min;
 	u16 max;
 	u8 form;
-	u8 level;
 };
 
 #define RULES(_rules)		.nest = (_rules), .nest_count = sizeof(_rules) / sizeof((_rules)[0])
@@ -244,10 +242,7 @@ struct kbd_rule {
 #define TEXT(_name, _max)	{ .name = (_name), .form = FORM_TEXT, .max = (_max) }
 #define IDS(_name)		{ .name = (_name), .form = FORM_IDS, .max = 4 * KBD_REPLICAS_MAX }
 #define NEST(_name, _rules)	{ .name = (_name), .form = FORM_NEST, RULES(_rules) }
-#define GOAL_NEST(_name, _rules) { .name = (_name), .form = FORM_NEST, RULES(_rules), .level = KBD_GOALS_LEVEL }
 #define UUID(_name)		NUMBER(_name, 16)
-#define NEW_NUMBER(_level, _name, _size) \
-	{ .name = (_name), .form = FORM_BYTES, .min = (_size), .max = (_size), .level = (_level) }
 
 static const struct kbd_rule config_rules[] = {
 	[KBROKER_A_CONFIG_NAME]		= TEXT("config name", KBROKER_CONFIG_NAME_MAX),
@@ -289,10 +284,9 @@ static const struct kbd_rule topic_rules[] = {
 	[KBROKER_A_TOPIC_GID]		= NUMBER("gid", 4),
 	[KBROKER_A_TOPIC_MODE]		= NUMBER("mode", 2),
 	[KBROKER_A_TOPIC_CONFIG]	= NEST("config", config_rules),
-	[KBROKER_A_TOPIC_UNDELETED]	= NEW_NUMBER(1, "undeleted", 4),
-	[KBROKER_A_TOPIC_DELETED]	= NEW_NUMBER(KBD_RECOVER_LEVEL, "deleted", 0),
-	[KBROKER_A_TOPIC_LOGS]		= { .name = "logs", .form = FORM_BYTES, .max = ATTR_MAX - ATTR_HEADER,
-					    .level = KBD_RECOVER_LEVEL },
+	[KBROKER_A_TOPIC_UNDELETED]	= NUMBER("undeleted", 4),
+	[KBROKER_A_TOPIC_DELETED]	= NUMBER("deleted", 0),
+	[KBROKER_A_TOPIC_LOGS]		= BYTES("logs", 0, ATTR_MAX - ATTR_HEADER),
 };
 
 static const struct kbd_rule found_rules[] = {
@@ -310,11 +304,10 @@ static const struct kbd_rule replica_rules[] = {
 	[KBROKER_A_REPLICA_REPLICAS]	= IDS("replicas"),
 	[KBROKER_A_REPLICA_ISR]		= IDS("replica isr"),
 	[KBROKER_A_REPLICA_ELR]		= IDS("elr"),
-	[KBROKER_A_REPLICA_LOG_END]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "log-end", 8),
-	[KBROKER_A_REPLICA_LAST_EPOCH]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "last-epoch", 4),
-	[KBROKER_A_REPLICA_HIGH_WATERMARK] = NEW_NUMBER(KBD_HISTORY_LEVEL, "high-watermark", 8),
-	[KBROKER_A_REPLICA_EARLIER_EPOCHS] = { .name = "earlier-epochs", .form = FORM_BYTES,
-					       .max = 16 * KBD_EARLIER_EPOCHS, .level = KBD_HISTORY_LEVEL },
+	[KBROKER_A_REPLICA_LOG_END]	= NUMBER("log-end", 8),
+	[KBROKER_A_REPLICA_LAST_EPOCH]	= NUMBER("last-epoch", 4),
+	[KBROKER_A_REPLICA_HIGH_WATERMARK] = NUMBER("high-watermark", 8),
+	[KBROKER_A_REPLICA_EARLIER_EPOCHS] = BYTES("earlier-epochs", 0, 16 * KBD_EARLIER_EPOCHS),
 };
 
 static const struct kbd_rule listener_rules[] = {
@@ -326,22 +319,20 @@ static const struct kbd_rule listener_rules[] = {
 	[KBROKER_A_LISTENER_ADVERTISED_PORT] = NUMBER("listener advertised-port", 2),
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NUMBER("client-auth", 1),
 	[KBROKER_A_LISTENER_SASL]	= NUMBER("sasl", 1),
-	[KBROKER_A_LISTENER_UID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener uid", 4),
-	[KBROKER_A_LISTENER_GID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener gid", 4),
-	[KBROKER_A_LISTENER_DATA_ONLY]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "data-only", 0),
-	[KBROKER_A_LISTENER_UID_GIVEN]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "uid-given", 0),
-	[KBD_LISTENER_RULES]		= NEW_NUMBER(KBD_RIGHTS_LEVEL, "principal-rules", 8),
+	[KBROKER_A_LISTENER_UID]	= NUMBER("listener uid", 4),
+	[KBROKER_A_LISTENER_GID]	= NUMBER("listener gid", 4),
+	[KBROKER_A_LISTENER_DATA_ONLY]	= NUMBER("data-only", 0),
+	[KBROKER_A_LISTENER_UID_GIVEN]	= NUMBER("uid-given", 0),
+	[KBD_LISTENER_RULES]		= NUMBER("principal-rules", 8),
 };
 
 static const struct kbd_rule listeners_rules[] = {
 	[KBD_A_LISTENER]		= NEST("listener", listener_rules),
-	[KBD_A_CONFIG]			= { .name = "config", .form = FORM_NEST,
-					    RULES(config_rules), .level = KBD_RIGHTS_LEVEL },
+	[KBD_A_CONFIG]			= NEST("config", config_rules),
 };
 
 static const struct kbd_rule broker_rules[] = {
-	[KBD_A_LISTENERS]		= { .name = "listeners", .form = FORM_NEST, RULES(listeners_rules),
-					    .level = KBD_LISTENERS_LEVEL },
+	[KBD_A_LISTENERS]		= NEST("listeners", listeners_rules),
 	[KBD_A_CLUSTER]			= NEST("cluster", cluster_rules),
 	[KBD_A_PEER]			= NEST("peer", peer_rules),
 	[KBD_A_STOPPING]		= NUMBER("stopping", 1),
@@ -352,16 +343,14 @@ static const struct kbd_rule partition_rules[] = {
 	[KBD_A_REPLICA]			= NEST("replica", replica_rules),
 	[KBD_A_TARGET]			= IDS("target"),
 	[KBD_A_FROM]			= IDS("from"),
-	[KBD_A_ADDED]			= { .name = "added", .form = FORM_IDS, .max = 4 * KBD_REPLICAS_MAX,
-					    .level = 2 },
+	[KBD_A_ADDED]			= IDS("added"),
 	[KBD_A_LOST]			= NUMBER("lost", 4),
 	[KBD_A_LAST]			= NUMBER("last", 1),
-	[KBD_A_DOUBTED]			= { .name = "doubted", .form = FORM_IDS, .max = 4 * KBD_REPLICAS_MAX,
-					    .level = KBD_COMPARE_LEVEL },
-	[KBD_A_KEEPS_MIN]		= NEW_NUMBER(6, "keeps-min", 1),
-	[KBD_A_UNCLEAN_EPOCH]		= NEW_NUMBER(KBD_COMPARE_LEVEL, "unclean-epoch", 4),
-	[KBD_A_EPOCH]			= NEW_NUMBER(KBD_COMPARE_LEVEL, "leader's broker epoch", 8),
-	[KBD_A_UNCLEAN]			= NEW_NUMBER(KBD_COMPARE_LEVEL, "unclean", 1),
+	[KBD_A_DOUBTED]			= IDS("doubted"),
+	[KBD_A_KEEPS_MIN]		= NUMBER("keeps-min", 1),
+	[KBD_A_UNCLEAN_EPOCH]		= NUMBER("unclean-epoch", 4),
+	[KBD_A_EPOCH]			= NUMBER("leader's broker epoch", 8),
+	[KBD_A_UNCLEAN]			= NUMBER("unclean", 1),
 };
 
 static const struct kbd_rule deleted_rules[] = {
@@ -385,10 +374,10 @@ static const struct kbd_rule daemon_rules[KBD_DAEMON_END] = {
 	[KBD_DAEMON_VOTER]		= NUMBER("voter", 1),
 	[KBD_DAEMON_LEADER]		= NUMBER("controller", 1),
 	[KBD_DAEMON_LIFE]		= NUMBER("life", 4),
-	[KBD_DAEMON_UP]			= NEW_NUMBER(KBD_HEALTH_LEVEL, "up", 1),
-	[KBD_DAEMON_ANSWERS]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "answers", 1),
-	[KBD_DAEMON_SILENT]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "silent", 8),
-	[KBD_DAEMON_LAG]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "lag", 8),
+	[KBD_DAEMON_UP]			= NUMBER("up", 1),
+	[KBD_DAEMON_ANSWERS]		= NUMBER("answers", 1),
+	[KBD_DAEMON_SILENT]		= NUMBER("silent", 8),
+	[KBD_DAEMON_LAG]		= NUMBER("lag", 8),
 };
 
 static const struct kbd_rule health_rules[] = {
@@ -489,20 +478,17 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBROKER_A_REQUEST_GID]		= NUMBER("gid", 4),
 	[KBROKER_A_REQUEST_MODE]	= NUMBER("mode", 2),
 	[KBROKER_A_REQUEST_CONFIG]	= NEST("config", config_rules),
-	[KBROKER_A_REQUEST_AS]		= { .name = "as", .form = FORM_TEXT, .max = KBROKER_TOPIC_NAME_MAX,
-					    .level = 1 },
-	[KBROKER_A_REQUEST_NOW]		= NEW_NUMBER(1, "now", 1),
-	[KBROKER_A_REQUEST_ENTRY]	= { .name = "entry", .form = FORM_NEST, RULES(entry_rules),
-					    .level = KBD_ENTRIES_LEVEL },
-	[KBROKER_A_REQUEST_ENTRIES]	= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries", 8),
-	[KBROKER_A_REQUEST_VALIDATE]	= NEW_NUMBER(8, "validate", 1),
+	[KBROKER_A_REQUEST_AS]		= TEXT("as", KBROKER_TOPIC_NAME_MAX),
+	[KBROKER_A_REQUEST_NOW]		= NUMBER("now", 1),
+	[KBROKER_A_REQUEST_ENTRY]	= NEST("entry", entry_rules),
+	[KBROKER_A_REQUEST_ENTRIES]	= NUMBER("entries", 8),
+	[KBROKER_A_REQUEST_VALIDATE]	= NUMBER("validate", 1),
 	[KBD_A_CLUSTER]			= NEST("cluster", cluster_rules),
 	[KBD_A_PEER]			= NEST("peer", peer_rules),
 	[KBD_A_TOPIC]			= NEST("topic", topic_rules),
 	[KBD_A_REPLICA]			= NEST("replica", replica_rules),
 	[KBD_A_BROKER]			= NEST("broker", broker_rules),
-	[KBD_A_LISTENERS]		= { .name = "listeners", .form = FORM_NEST, RULES(listeners_rules),
-					    .level = KBD_LISTENERS_LEVEL },
+	[KBD_A_LISTENERS]		= NEST("listeners", listeners_rules),
 	[KBD_A_PARTITION]		= NEST("partition", partition_rules),
 	[KBD_A_UNCLEAN]			= NUMBER("unclean", 1),
 	[KBD_A_EPOCH]			= NUMBER("epoch", 8),
@@ -510,127 +496,37 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_ERROR]			= NUMBER("error", 4),
 	[KBD_A_MESSAGE]			= TEXT("message", 255),
 	[KBD_A_DAEMON]			= NEST("daemon", daemon_rules),
-	[KBD_A_LEVEL]			= NEW_NUMBER(1, "level", 4),
-	[KBD_A_EPOCH_FLOOR]		= NEW_NUMBER(1, "epoch-floor", 4),
-	[KBD_A_DEFAULT]			= { .name = "default", .form = FORM_NEST,
-					    RULES(config_rules), .level = 1 },
-	[KBD_A_DELETED]			= { .name = "deleted", .form = FORM_NEST, RULES(deleted_rules),
-					    .level = 1 },
-	[KBD_A_ISR]			= { .name = "in-sync change", .form = FORM_NEST, RULES(isr_rules),
-					    .level = 2 },
-	[KBD_A_ENTRY]			= { .name = "stored entry", .form = FORM_NEST, RULES(entry_rules),
-					    .level = KBD_ENTRIES_LEVEL },
-	[KBD_A_ENTRIES_INDEX]		= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-index", 8),
-	[KBD_A_ENTRIES_FORGOTTEN]	= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-forgotten", 8),
-	[KBD_A_LAST]			= NEW_NUMBER(KBD_RECOVER_LEVEL, "last", 1),
-	[KBD_A_GOAL]			= GOAL_NEST("goal", goal_rules),
-	[KBD_A_PROGRESS]		= GOAL_NEST("progress", progress_rules),
-	[KBD_A_NODE]			= GOAL_NEST("node", node_rules),
-	[KBD_A_MOVE]			= GOAL_NEST("move", move_rules),
-	[KBD_A_HISTORY]			= NEW_NUMBER(KBD_HISTORY_LEVEL, "history", 8),
-	[KBD_A_CHECKSUM]		= NEW_NUMBER(KBD_HISTORY_LEVEL, "checksum", 8),
-	[KBD_A_THOROUGH]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "thorough", 1),
-	[KBD_A_PROBE]			= NEW_NUMBER(KBD_HEALTH_LEVEL, "probe", 8),
-	[KBD_A_UNREACHED]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "unreached", 4),
-	[KBD_A_CONDITION]		= { .name = "condition", .form = FORM_NEST,
-					    RULES(condition_rules), .level = KBD_CONDITION_LEVEL },
-	[KBD_A_HEALTH]			= { .name = "health", .form = FORM_NEST, RULES(health_rules),
-					    .level = KBD_HEALTH_LEVEL },
-	[KBD_A_FINDING]			= { .name = "finding", .form = FORM_NEST, RULES(finding_rules),
-					    .level = KBD_HEALTH_LEVEL },
-	[KBD_A_DRAIN_MS]		= NEW_NUMBER(KBD_DRAIN_LEVEL, "drain-ms", 4),
-	[KBD_A_DRAIN]			= { .name = "drain", .form = FORM_BYTES, .max = ATTR_MAX,
-					    .level = KBD_DRAIN_LEVEL },
-	[KBD_A_DRAIN_VERSION]		= NEW_NUMBER(KBD_DRAIN_LEVEL, "drain-version", 8),
-	[KBD_A_OBEYED]			= NEW_NUMBER(KBD_RIGHTS_LEVEL, "obeyed", 8),
-	[KBD_A_GENERATIONS]		= { .name = "generations", .form = FORM_BYTES,
-					    .max = ATTR_MAX, .level = KBD_GENERATIONS_LEVEL },
-	[KBD_A_OUTDATED]		= NEW_NUMBER(KBD_GENERATIONS_LEVEL, "outdated", 1),
-	[KBD_A_RESCUING]		= NEW_NUMBER(6, "rescuing", 1),
-	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
-	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
-					    .level = KBD_RECOVER_LEVEL },
+	[KBD_A_LEVEL]			= NUMBER("level", 4),
+	[KBD_A_EPOCH_FLOOR]		= NUMBER("epoch-floor", 4),
+	[KBD_A_DEFAULT]			= NEST("default", config_rules),
+	[KBD_A_DELETED]			= NEST("deleted", deleted_rules),
+	[KBD_A_ISR]			= NEST("in-sync change", isr_rules),
+	[KBD_A_ENTRY]			= NEST("stored entry", entry_rules),
+	[KBD_A_ENTRIES_INDEX]		= NUMBER("entries-index", 8),
+	[KBD_A_ENTRIES_FORGOTTEN]	= NUMBER("entries-forgotten", 8),
+	[KBD_A_LAST]			= NUMBER("last", 1),
+	[KBD_A_GOAL]			= NEST("goal", goal_rules),
+	[KBD_A_PROGRESS]		= NEST("progress", progress_rules),
+	[KBD_A_NODE]			= NEST("node", node_rules),
+	[KBD_A_MOVE]			= NEST("move", move_rules),
+	[KBD_A_HISTORY]			= NUMBER("history", 8),
+	[KBD_A_CHECKSUM]		= NUMBER("checksum", 8),
+	[KBD_A_THOROUGH]		= NUMBER("thorough", 1),
+	[KBD_A_PROBE]			= NUMBER("probe", 8),
+	[KBD_A_UNREACHED]		= NUMBER("unreached", 4),
+	[KBD_A_CONDITION]		= NEST("condition", condition_rules),
+	[KBD_A_HEALTH]			= NEST("health", health_rules),
+	[KBD_A_FINDING]			= NEST("finding", finding_rules),
+	[KBD_A_DRAIN_MS]		= NUMBER("drain-ms", 4),
+	[KBD_A_DRAIN]			= BYTES("drain", 0, ATTR_MAX),
+	[KBD_A_DRAIN_VERSION]		= NUMBER("drain-version", 8),
+	[KBD_A_OBEYED]			= NUMBER("obeyed", 8),
+	[KBD_A_GENERATIONS]		= BYTES("generations", 0, ATTR_MAX),
+	[KBD_A_OUTDATED]		= NUMBER("outdated", 1),
+	[KBD_A_RESCUING]		= NUMBER("rescuing", 1),
+	[KBD_A_RECOVERING]		= NUMBER("recovering", 1),
+	[KBD_A_FOUND]			= NEST("found", found_rules),
 };
-
-/* ---- configs ---- */
-
-const char kbd_level_low[] =
-	"the cluster's level is too low for this: run 'kbroker cluster upgrade' once all nodes have this version";
-
-/*
- * The topic configs that level 0 accepts; if @value is set, only with that value. Any other value needs level @other,
- * or level 1 if @other is 0. Configs that are not listed need at least level 1.
- */
-static const struct {
-	const char *name;
-	const char *value;
-	u8 other;
-} first_configs[] = {
-	{ "cleanup.policy", "delete", KBD_CLUSTER_COMPACTS },
-	{ "compression.type", "producer" },
-	{ "delivery.timeout.ms", NULL },
-	{ "file.delete.delay.ms", NULL },
-	{ "flush.messages", NULL },
-	{ "flush.ms", NULL },
-	{ "flush.policy", NULL },
-	{ "follower.replication.throttled.replicas", NULL },
-	{ "index.interval.bytes", NULL },
-	{ "leader.replication.throttled.replicas", NULL },
-	{ "max.message.bytes", NULL },
-	{ "message.timestamp.after.max.ms", NULL },
-	{ "message.timestamp.before.max.ms", NULL },
-	{ "message.timestamp.type", NULL },
-	{ "min.insync.replicas", NULL },
-	{ "preallocate", "false" },
-	{ "retention.bytes", NULL },
-	{ "retention.ms", NULL },
-	{ "segment.bytes", NULL },
-	{ "segment.index.bytes", NULL },
-	{ "segment.jitter.ms", NULL },
-	{ "segment.ms", NULL },
-	{ "unclean.leader.election.enable", NULL },
-};
-
-/* Whether @list has more pairs of throttled replicas than older modules accept */
-static bool is_long_list(const char *list)
-{
-	unsigned int pairs = 0;
-
-	for (; *list; list++)
-		pairs += *list == ':';
-	return pairs > KBD_THROTTLED_MAX;
-}
-
-u8 kbd_config_level(const char *name, const char *value)
-{
-	const char *only;
-	unsigned int i;
-
-	/* These rules for single values are those of kbr_config_level() in the module. */
-	if (value && !strcmp(name, "remote.storage.enable") && strcmp(value, "false"))
-		return KBD_TIER_LEVEL;
-	if (value && strstr(name, ".throttled.replicas") && is_long_list(value))
-		return KBD_THROTTLED_LEVEL;
-	if (value && !*value && strstr(name, "cleanup.policy"))
-		return KBD_NO_POLICY_LEVEL;
-	for (i = 0; i < sizeof(config_levels) / sizeof(config_levels[0]); i++)
-		if (!strcmp(config_levels[i].name, name))
-			return config_levels[i].level;
-	for (i = 0; i < sizeof(first_configs) / sizeof(first_configs[0]); i++) {
-		if (strcmp(first_configs[i].name, name))
-			continue;
-		only = first_configs[i].value;
-		/* Level 0 does not accept an empty value either. */
-		if (!value || (only ? !strcmp(value, only) : *value))
-			return 0;
-		return first_configs[i].other ? first_configs[i].other : 1;
-	}
-	/*
-	 * The remaining configs have no level of their own, or come from a newer module. That
-	 * module has already compared its config's level with the cluster's.
-	 */
-	return 1;
-}
 
 /* ---- reading ---- */
 
@@ -678,21 +574,9 @@ static void open_attrs(const u8 *body, size_t len, struct kbd_attr *attrs, unsig
 			attrs[attr.type] = attr;
 }
 
-static void check_config(struct kbd_message *msg, const struct kbd_attr *nest)
-{
-	struct kbd_attr attrs[KBROKER_A_CONFIG_MAX + 1];
-	u8 level;
-
-	open_attrs(nest->data, nest->len, attrs, KBROKER_A_CONFIG_MAX + 1);
-	level = kbd_config_level(kbd_text(&attrs[KBROKER_A_CONFIG_NAME]),
-				 (const char *)attrs[KBROKER_A_CONFIG_VALUE].data);
-	if (level > msg->level)
-		msg->level = level;
-}
-
-/* Check attributes; note the cluster level they need in @msg. Recursion is at most three nests deep, like the rules. */
-static int check_attrs(struct kbd_message *msg, const u8 *body, size_t len,
-		       const struct kbd_rule *rules, unsigned int count, char *why)
+/* Recursion is at most three nests deep, like the rules. */
+static int check_attrs(const u8 *body, size_t len, const struct kbd_rule *rules, unsigned int count,
+		       char *why)
 {
 	struct kbd_attr attr;
 	size_t pos = 0;
@@ -712,12 +596,8 @@ static int check_attrs(struct kbd_message *msg, const u8 *body, size_t len,
 			return -EPROTO;
 		}
 		if (rule->form == FORM_NEST &&
-		    check_attrs(msg, attr.data, attr.len, rule->nest, rule->nest_count, why))
+		    check_attrs(attr.data, attr.len, rule->nest, rule->nest_count, why))
 			return -EPROTO;
-		if (rule->level > msg->level)
-			msg->level = rule->level;
-		if (rule->nest == config_rules)
-			check_config(msg, &attr);
 	}
 	/* in a nest, the padding of the last attribute may be missing */
 	if (pos < len) {
@@ -725,32 +605,6 @@ static int check_attrs(struct kbd_message *msg, const u8 *body, size_t len,
 		return -EPROTO;
 	}
 	return 0;
-}
-
-/* The lowest cluster level that supports the kind of @msg, or of the request in it */
-static u32 kind_level(const struct kbd_message *msg)
-{
-	u8 request = kbd_u8(&msg->attr[KBROKER_A_REQUEST_KIND]);
-
-	if (msg->kind >= KBD_GOAL && msg->kind <= KBD_STEP)
-		return KBD_GOALS_LEVEL;
-	if (msg->kind == KBD_GENERATION)
-		return KBD_GENERATIONS_LEVEL;
-	if (msg->kind == KBD_ADOPT)
-		return KBD_ADOPT_LEVEL;
-	if (msg->kind == KBD_ISR)
-		return 2;
-	if (msg->kind == KBD_LISTEN)
-		return KBD_LISTENERS_LEVEL;
-	if (msg->kind == KBD_RECOVER || msg->kind == KBD_FOUND)
-		return KBD_RECOVER_LEVEL;
-	if (msg->kind == KBD_TAILS || msg->kind == KBD_APPOINT)
-		return KBD_COMPARE_LEVEL;
-	if (msg->kind == KBD_REQUEST && request == KBROKER_REQUEST_KIND_ENTRIES)
-		return KBD_ENTRIES_LEVEL;
-	return msg->kind == KBD_FORGET ||
-	       (msg->kind == KBD_REQUEST && (request == KBROKER_REQUEST_KIND_BROKER_SET ||
-					     request == KBROKER_REQUEST_KIND_TOPIC_UNDEL));
 }
 
 int kbd_decode(struct kbd_message *msg, const void *data, size_t len, char *why)
@@ -774,12 +628,9 @@ int kbd_decode(struct kbd_message *msg, const void *data, size_t len, char *why)
 	msg->kind = at[1];
 	msg->body = at + KBD_HEADER_SIZE;
 	msg->len = len - KBD_HEADER_SIZE;
-	msg->level = 0;
-	if (check_attrs(msg, msg->body, msg->len, message_rules, KBD_A_END, why))
+	if (check_attrs(msg->body, msg->len, message_rules, KBD_A_END, why))
 		return -EPROTO;
 	open_attrs(msg->body, msg->len, msg->attr, KBD_A_END);
-	if (msg->level < kind_level(msg))
-		msg->level = kind_level(msg);
 	if (kbd_u32(&msg->attr[KBD_A_LEVEL]) > KBD_LEVEL) {
 		snprintf(why, KBD_WHY_SIZE, "level %u of the cluster needs a newer version of kbrokerd",
 			 kbd_u32(&msg->attr[KBD_A_LEVEL]));

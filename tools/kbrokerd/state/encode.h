@@ -10,9 +10,8 @@
  * nests hold the attribute sets cluster, peer, topic and replica. A message with an unknown version or attribute is
  * rejected.
  *
- * Daemons of several versions can be members of a cluster while it is upgraded. So the
- * replicated state has a level (state.h), and each attribute has the lowest level at which
- * it may be in a log entry or snapshot. Level 0 is the format of the first release.
+ * During a rolling upgrade a cluster has daemons of two versions. So a new kind or attribute may be
+ * sent only once the cluster has a new level (state.h).
  */
 #ifndef _KBROKERD_STATE_ENCODE_H
 #define _KBROKERD_STATE_ENCODE_H
@@ -28,24 +27,8 @@
 #define KBD_LEVEL	10
 /* The highest cluster level that requires a new feature of the kernel module */
 #define KBD_MODULE_LEVEL 10
-#define KBD_RECOVER_LEVEL 4
-#define KBD_COMPARE_LEVEL 5
-#define KBD_ADOPT_LEVEL	6
-#define KBD_GOALS_LEVEL	6
-#define KBD_LISTENERS_LEVEL 6
-#define KBD_HEALTH_LEVEL 7
-#define KBD_HISTORY_LEVEL 7
-#define KBD_HANDOVER_LEVEL 7
-#define KBD_REPLACE_LEVEL 7
-#define KBD_CONDITION_LEVEL 8
-#define KBD_RIGHTS_LEVEL 8
-#define KBD_DRAIN_LEVEL	8
-/* From this level on new partitions get replicas on inactive brokers, if too few are active. */
-#define KBD_FILL_LEVEL	8
-/* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
-#define KBD_SAFE_MOVES_LEVEL 7
-/* From this level on nodes have generations, and an unclean election compares the logs. */
-#define KBD_GENERATIONS_LEVEL 10
+/* The lowest level at which a cluster runs. A stored one is raised to it (kbrokerd/level.h). */
+#define KBD_LEVEL_MIN	10
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -61,11 +44,11 @@ enum kbd_kind {
 	/*
 	 * A broker's heartbeat has KBD_A_PEER: id, epoch, fenced (it has stopped); KBD_A_INDEX: last entry applied;
 	 * KBD_A_ERROR: ENOSPC if its disk is full, or EIO if its kernel keeps refusing updates. A daemon's own
-	 * heartbeat has KBD_A_PEER: id, epoch -1; KBD_A_EPOCH: KBD_LEVEL. The first release takes it for an unknown
-	 * broker's heartbeat and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer is
-	 * EILSEQ if the sender has applied other entries than the controller. KBD_A_PROBE in an answer asks the daemon
-	 * to connect to all brokers. The daemon's own heartbeats then carry the number of the last completed probe, and
-	 * KBD_A_UNREACHED. From level 8 on they also have KBD_A_CONDITION.
+	 * heartbeat has KBD_A_PEER: id, epoch -1; KBD_A_EPOCH: its highest level; KBD_A_CONDITION.
+	 * Both have KBD_A_INDEX and KBD_A_HISTORY, and the answer is EILSEQ if the sender has
+	 * applied other entries than the controller. KBD_A_PROBE in an answer asks the daemon to
+	 * connect to all brokers. The daemon's own heartbeats then carry the number of the last
+	 * completed probe, and KBD_A_UNREACHED.
 	 */
 	KBD_HEARTBEAT,
 	/*
@@ -80,62 +63,62 @@ enum kbd_kind {
 	KBD_JOIN,		/* add a daemon; KBD_A_CLUSTER: cluster-id, KBD_A_DAEMON, KBD_A_EPOCH: KBD_LEVEL */
 	KBD_LEAVE,		/* remove a daemon; KBD_A_DAEMON: id */
 	KBD_UPGRADE,		/* raise the level; the entry has KBD_A_LEVEL, the answer KBD_A_EPOCH: level */
-	/* level 1: a broker has no records of deleted topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each: id */
+	/* a broker has no records of deleted topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each: id */
 	KBD_FORGET,
 	/*
-	 * level 2: a broker changes the in-sync replicas of partitions that it leads; KBD_A_PEER: id,
+	 * a broker changes the in-sync replicas of partitions that it leads; KBD_A_PEER: id,
 	 * epoch; KBD_A_ISR each. No partition depends on the others, and one whose change is refused
 	 * stays as it is.
 	 */
 	KBD_ISR,
-	KBD_RECOVER,		/* level 4: forget all topics, and wait for KBD_FOUND of all brokers (recover.h) */
-	/* level 4: a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: the end */
+	KBD_RECOVER,		/* forget all topics, and wait for KBD_FOUND of all brokers (recover.h) */
+	/* a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: the end */
 	KBD_FOUND,
 	/*
-	 * level 5, never an entry: a broker's logs of partitions without a leader (compare.h); KBD_A_PEER: id,
+	 * never an entry: a broker's logs of partitions without a leader (compare.h); KBD_A_PEER: id,
 	 * epoch; KBD_A_REPLICA each: topic-id, partition, leader-epoch, log-end, last-epoch
 	 */
 	KBD_TAILS,
 	/*
-	 * level 5: leaders after a comparison of logs; KBD_A_PARTITION each, with KBD_A_REPLICA: topic-id,
+	 * leaders after a comparison of logs; KBD_A_PARTITION each, with KBD_A_REPLICA: topic-id,
 	 * partition, leader, the present leader-epoch; KBD_A_EPOCH: the leader's broker epoch; KBD_A_UNCLEAN
 	 */
 	KBD_APPOINT,
-	/* level 6: set or cancel a goal; KBD_A_GOAL, see enum kbd_goal_kind. It may be repeated after EAGAIN. */
+	/* set or cancel a goal; KBD_A_GOAL, see enum kbd_goal_kind. It may be repeated after EAGAIN. */
 	KBD_GOAL,
 	/*
-	 * level 6, never a log entry: dry run of a KBD_GOAL, together with the goals already set. It is refused like
+	 * never a log entry: dry run of a KBD_GOAL, together with the goals already set. It is refused like
 	 * KBD_GOAL. The response is that of KBD_PROGRESS, plus a KBD_A_MOVE for each planned move that fits.
 	 * EINPROGRESS: the controller is collecting the brokers' sizes; retry in 200 ms.
 	 */
 	KBD_PLAN,
 	/*
-	 * level 6, never an entry: the answer has KBD_A_PROGRESS, a KBD_A_GOAL for each goal that is not reached (never
+	 * never an entry: the answer has KBD_A_PROGRESS, a KBD_A_GOAL for each goal that is not reached (never
 	 * of healing or maintenance), a KBD_A_NODE for each broker, a KBD_A_MOVE for each move in progress, and
 	 * KBD_A_MESSAGE if something is stuck: why, and what to do. A command has finished when its goal is no longer
-	 * listed. Below the level the answer is EOPNOTSUPP, and EPROTO from older versions.
+	 * listed.
 	 */
 	KBD_PROGRESS,
 	/*
-	 * level 6, never an entry: a broker's disk and logs (sizes.h); KBD_A_NODE: id, disk; KBD_A_MOVE each: topic,
+	 * never an entry: a broker's disk and logs (sizes.h); KBD_A_NODE: id, disk; KBD_A_MOVE each: topic,
 	 * partition, bytes; KBD_A_INDEX: number of the message in its report, from 0; KBD_A_LAST: the end
 	 */
 	KBD_SIZES,
-	/* level 6: the controller's next step towards the goals (goals.h) */
+	/* the controller's next step towards the goals (goals.h) */
 	KBD_STEP,
-	KBD_LISTEN,		/* level 6: a broker's listeners; KBD_A_PEER: id, epoch; KBD_A_LISTENERS */
+	KBD_LISTEN,		/* a broker's listeners; KBD_A_PEER: id, epoch; KBD_A_LISTENERS */
 	/*
-	 * level 6: take over the topics of the first broker (adopt.h); KBD_A_TOPIC: the configs that the topics inherit
+	 * take over the topics of the first broker (adopt.h); KBD_A_TOPIC: the configs that the topics inherit
 	 * from that broker; KBD_A_EPOCH_FLOOR: its highest leader epoch
 	 */
 	KBD_ADOPT,
 	/*
-	 * level 7, never an entry: check the cluster's health (health.h); KBD_A_THOROUGH. The answer has KBD_A_HEALTH,
+	 * never an entry: check the cluster's health (health.h); KBD_A_THOROUGH. The answer has KBD_A_HEALTH,
 	 * a KBD_A_DAEMON for each member, and a KBD_A_FINDING for each problem and warning.
 	 */
 	KBD_HEALTH,
-	KBD_HANDOVER,		/* level 7, never an entry: let another voter be the controller; KBD_A_DAEMON: id */
-	/* level 10: a node's first generation after a start; changes no state; KBD_A_GENERATIONS */
+	KBD_HANDOVER,		/* never an entry: let another voter be the controller; KBD_A_DAEMON: id */
+	/* a node's first generation after a start; changes no state; KBD_A_GENERATIONS */
 	KBD_GENERATION,
 	KBD_KINDS
 };
@@ -226,7 +209,7 @@ enum kbd_goal_kind {
 	KBD_TO_LEAVE,
 	KBD_TO_HEAL,		/* healing on, or KBD_GOAL_OFF; without KBD_GOAL_AFTER the delay is kept */
 	KBD_TO_MAINTAIN,	/* begin the maintenance of KBD_GOAL_NODE, or end it with KBD_GOAL_OFF */
-	KBD_TO_REPLACE,		/* level 7: heal the fenced KBD_GOAL_NODE now, however many others are silent */
+	KBD_TO_REPLACE,		/* heal the fenced KBD_GOAL_NODE now, however many others are silent */
 };
 
 /** enum kbd_goal_attr - attributes of a goal */
@@ -284,7 +267,7 @@ enum kbd_move_attr {
 
 /* snapshots: kbd_entry.changed, u64; in nest entry, numbered above the kernel's attributes */
 #define KBD_ENTRY_CHANGED	32
-/* level 8: kbd_checksum() of principal-rules, u64; in nest listener, and numbered likewise */
+/* kbd_checksum() of principal-rules, u64; in nest listener, and numbered likewise */
 #define KBD_LISTENER_RULES	48
 
 /** enum kbd_daemon_attr - attributes of a daemon, which is a member of the Raft group */
@@ -358,16 +341,14 @@ enum kbd_finding_attr {
 	KBD_FINDING_NODE,		/* u32: the node that it concerns, and on which the command has to run */
 	KBD_FINDING_TEXT,		/* whole sentences */
 	KBD_FINDING_COMMAND,		/* the command that fixes the problem, if any */
-	KBD_FINDING_PROBE,		/* level 8: "disk", "listener" or "peer" */
-	KBD_FINDING_ERROR,		/* level 8: the probe's own error */
-	KBD_FINDING_PARTITION,		/* level 8: "TOPIC/NUMBER", if it concerns only that one */
+	KBD_FINDING_PROBE,		/* "disk", "listener" or "peer" */
+	KBD_FINDING_ERROR,		/* the probe's own error */
+	KBD_FINDING_PARTITION,		/* "TOPIC/NUMBER", if it concerns only that one */
 	KBD_FINDING_END
 };
 
 #define KBD_FINDING_TEXT_MAX	511
 
-/* Below this cluster level, daemons' addresses must be IP addresses, not host names. */
-#define KBD_NAMES_LEVEL		6
 
 /**
  * struct kbd_buf - a message that is being written
@@ -426,14 +407,12 @@ struct kbd_attr {
 /**
  * struct kbd_message - a decoded message
  * @kind: its kind
- * @level: lowest cluster level at which the message may be written to the Raft log
  * @attr: its attributes by type; the last one if there are several of a type
  * @body: all attributes, for kbd_each()
  * @len: length of @body
  */
 struct kbd_message {
 	enum kbd_kind kind;
-	u32 level;
 	struct kbd_attr attr[KBD_A_END];
 	const u8 *body;
 	size_t len;
@@ -452,14 +431,6 @@ int kbd_decode(struct kbd_message *msg, const void *data, size_t len, char *why)
  * @attrs: set to the attributes by type; has @count elements
  */
 void kbd_open(const struct kbd_attr *nest, struct kbd_attr *attrs, unsigned int count);
-
-/**
- * kbd_config_level() - the level that a cluster needs for a config of a topic or of all brokers
- * @value: NULL if it is removed
- */
-u8 kbd_config_level(const char *name, const char *value);
-/* Error text for a message that needs a higher level than the cluster has */
-extern const char kbd_level_low[];
 
 /** kbd_each() - get the next attribute of a body or nest of a decoded message; false at the end */
 bool kbd_each(const u8 *body, size_t len, size_t *pos, struct kbd_attr *attr);

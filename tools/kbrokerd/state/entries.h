@@ -11,8 +11,6 @@
 
 #include <linux/types.h>
 
-/* Lowest cluster level that supports metadata entries (users, ACLs, quotas) */
-#define KBD_ENTRIES_LEVEL	3
 /* Maximum number of metadata entries (users, ACLs, quotas) in a cluster */
 #define KBD_ENTRIES_MAX		50000
 

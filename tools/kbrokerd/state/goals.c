@@ -365,7 +365,7 @@ static bool check_node(const struct kbd_state *state, const struct kbd_goal *goa
 		return true;
 	if (goal->off)
 		return deny(result, ENOENT, "broker %d is not leaving", goal->node);
-	/* Older daemons ignore the factor, so it must not decide about an entry of the log. */
+	/* Stored entries were applied without the factor, so it decides only about a plan. */
 	return check_leave(state, goal->node, is_plan ? goal->factor : 0, result);
 }
 
@@ -374,7 +374,7 @@ static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_resu
 	int at = kbd_broker_place(state, id);
 
 	if (state->level < KBD_REPLACE_LEVEL)
-		return deny(result, EOPNOTSUPP, "%s", kbd_level_low);
+		return deny(result, EOPNOTSUPP, KBD_WHY_LEVEL);
 	if (at < 0)
 		return deny(result, ENOENT, "broker %d does not exist", id);
 	if (!kbd_broker_is_down(&state->brokers.broker[at]))
@@ -389,7 +389,7 @@ bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *ms
 
 	kbd_goal_read(state, &msg->attr[KBD_A_GOAL], &goal);
 	if (state->level < KBD_GOALS_LEVEL)
-		return deny(result, EOPNOTSUPP, "%s", kbd_level_low);
+		return deny(result, EOPNOTSUPP, KBD_WHY_LEVEL);
 	/* A recovery allows only one goal: removing a dead broker, whose report it would await forever. */
 	if (state->recovering && (goal.kind != KBD_TO_LEAVE || kbd_broker_may_lead(&state->brokers, goal.node)))
 		return deny(result, EBUSY, "the cluster is being recovered; try again later");

@@ -105,34 +105,6 @@ void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len)
 		make_first(list, list->listener);
 }
 
-static bool is_for_access(u16 type)
-{
-	return type == KBROKER_A_LISTENER_UID || type == KBROKER_A_LISTENER_GID ||
-	       type == KBROKER_A_LISTENER_DATA_ONLY || type == KBD_LISTENER_RULES ||
-	       type == KBROKER_A_LISTENER_UID_GIVEN;
-}
-
-void kbd_listeners_copy(struct kbd_buf *to, const struct kbd_buf *from, u32 level)
-{
-	struct kbd_attr one, attr;
-	size_t pos = 0, at, nest;
-
-	if (level >= KBD_RIGHTS_LEVEL) {
-		kbd_buf_set(to, from->data, from->len);
-		return;
-	}
-	to->len = 0;
-	while (kbd_each(from->data, from->len, &pos, &one)) {
-		if (one.type != KBD_A_LISTENER)
-			continue;
-		nest = kbd_nest(to, one.type);
-		for (at = 0; kbd_each(one.data, one.len, &at, &attr);)
-			if (!is_for_access(attr.type))
-				kbd_put(to, attr.type, attr.data, attr.len);
-		kbd_nest_end(to, nest);
-	}
-}
-
 bool kbd_config_is_for_access(const char *name)
 {
 	return !strcmp(name, "authorizer.class.name") || !strcmp(name, "super.users") ||

@@ -64,8 +64,6 @@ struct kbd_listeners {
  * @list: the caller sets the broker's addresses; the listeners' strings point to these addresses or into @data
  */
 void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len);
-/** kbd_listeners_copy() - copy such a value, without what a cluster at @level does not know */
-void kbd_listeners_copy(struct kbd_buf *to, const struct kbd_buf *from, u32 level);
 /** kbd_config_is_for_access() - whether the broker config @name decides what clients may do */
 bool kbd_config_is_for_access(const char *name);
 /**

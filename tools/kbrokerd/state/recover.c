@@ -421,9 +421,9 @@ void kbd_recover_try_end(struct kbd_state *state)
 		return;
 	reports = reports_collect(state, &count);
 	/*
-	 * Assign new broker epochs: only now is next_epoch above every epoch that a broker had, and modules up to 0.3.0
-	 * derive producer ids from these epochs. The daemons register again when their heartbeats are refused. The gap
-	 * covers removed brokers, which have not reported their epochs.
+	 * Assign new broker epochs: only now is next_epoch above every epoch that a broker had. The
+	 * daemons register again when their heartbeats are refused. The gap covers removed brokers,
+	 * which have not reported their epochs.
 	 *
 	 * A rescue has already assigned new epochs. Its brokers are all unfenced at once; otherwise an unclean election
 	 * could choose the first broker to return instead of the best one.

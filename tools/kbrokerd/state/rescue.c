@@ -106,8 +106,8 @@ void kbd_rescue_begin(struct kbd_state *state, u64 last, const struct kbd_surviv
 	if (state->epoch_floor < KBD_RECOVER_EPOCH_MAX)
 		state->epoch_floor += KBD_RESCUE_EPOCHS;
 	/*
-	 * Skip broker epochs that lost nodes may have used, because 0.3.0 modules derive producer ids from them. The
-	 * new epochs also invalidate the brokers' reports from an earlier recovery.
+	 * Skip broker epochs that lost nodes may have used. The new epochs also invalidate the
+	 * brokers' reports from an earlier recovery.
 	 */
 	state->next_epoch += KBD_RESCUE_EPOCHS;
 	for (i = 0; i < brokers->count; i++) {

@@ -597,7 +597,7 @@ static void put_partition(const struct kbd_partition *part, const char *topic, u
 		kbd_put_u8(buf, KBD_A_KEEPS_MIN, 1);
 	if (!topic && part->unclean_epoch)
 		kbd_put_u32(buf, KBD_A_UNCLEAN_EPOCH, part->unclean_epoch);
-	/* Write @part->added only to snapshots, because other messages may go to older daemons that reject it. */
+	/* Only snapshots have @part->added. */
 	for (i = 0; !topic && i < part->target.count; i++) {
 		if (!part->added[i])
 			continue;

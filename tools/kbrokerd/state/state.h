@@ -4,11 +4,13 @@
  * it. Daemons that apply the same commands in the same order have the same state,
  * and identical snapshots.
  *
- * That also holds between versions of kbrokerd: what a version adds to the state, or
- * decides in another way, begins with a new level (KBD_LEVEL). apply.c does it only if
- * @level of the state is high enough. Until then states, snapshots and decisions are those
- * of the version before. "kbroker cluster upgrade" raises the level when all daemons
- * support it, and it never goes down.
+ * That also holds between versions of kbrokerd: what a version adds to the state, or decides in
+ * another way, begins with a new level (KBD_LEVEL). "kbroker cluster upgrade" raises the level when
+ * all daemons support it, and it never goes down.
+ *
+ * A cluster runs only from KBD_LEVEL_MIN on, but its stored log may begin at any level, and the
+ * effect of a command depends on the level at which it was applied. So the conditions on lower
+ * levels in this folder read stored data, and must stay. No other folder has such conditions.
  */
 #ifndef _KBROKERD_STATE_STATE_H
 #define _KBROKERD_STATE_STATE_H
@@ -19,6 +21,23 @@
 #include "election.h"
 #include "encode.h"
 #include "entries.h"
+
+/* The levels from which stored commands have another effect, and snapshots more attributes */
+#define KBD_ENTRIES_LEVEL	3
+#define KBD_RECOVER_LEVEL	4
+#define KBD_COMPARE_LEVEL	5
+#define KBD_ADOPT_LEVEL		6
+#define KBD_GOALS_LEVEL		6
+#define KBD_LISTENERS_LEVEL	6
+#define KBD_HISTORY_LEVEL	7
+#define KBD_REPLACE_LEVEL	7
+/* A reassignment drops no needed in-sync replicas, and removing a broker cancels its moves. */
+#define KBD_SAFE_MOVES_LEVEL	7
+#define KBD_CONDITION_LEVEL	8
+/* New partitions get replicas on inactive brokers, if too few are active. */
+#define KBD_FILL_LEVEL		8
+/* An unclean election names its leaders. */
+#define KBD_GENERATIONS_LEVEL	10
 
 #define KBD_UUID_SIZE		16
 #define KBD_PARTITIONS_MAX	200000
@@ -269,6 +288,13 @@ struct kbd_state *kbd_state_new(void);
 void kbd_state_free(struct kbd_state *state);
 void kbd_state_set_level(struct kbd_state *state, u32 level);
 
+/** kbd_state_is_usable() - whether the cluster exists, and has a level at which it can run */
+static inline bool kbd_state_is_usable(const struct kbd_state *state)
+{
+	return state->level >= KBD_LEVEL_MIN;
+}
+
+
 /** kbd_topic_find() - find a topic by name; NULL if there is none */
 struct kbd_topic *kbd_topic_find(const struct kbd_state *state, const char *name);
 /** kbd_topic_by_id() - find a topic by UUID; NULL if there is none */
@@ -349,13 +375,6 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 void kbd_validate(struct kbd_state *state, const struct kbd_message *msg,
 		  struct kbd_result *result);
 
-/**
- * kbd_assign_inactive() - add an assignment to a @request whose partitions need inactive brokers
- *
- * Below KBD_FILL_LEVEL the controller chooses only active ones, but takes any that are named.
- */
-void kbd_assign_inactive(const struct kbd_state *state, struct kbd_buf *request);
-
 /* Parts of commands, for goals.c. Update the partitions after a change of a broker, or of a topic's configs: */
 void kbd_apply_broker(struct kbd_state *state, s32 id);
 void kbd_apply_configs(struct kbd_state *state, struct kbd_topic *topic);
@@ -375,6 +394,8 @@ bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg
 /** kbd_apply_is_restart() - whether @msg registers a new start of a broker that is not fenced */
 bool kbd_apply_is_restart(struct kbd_state *state, const struct kbd_message *msg);
 
+/* Error text for a stored command that had no effect at its level */
+#define KBD_WHY_LEVEL		"the cluster's level is too low for this"
 /* Error text for a lost log that no other replica can replace */
 #define KBD_WHY_LOST		"no other active broker has all committed records"
 

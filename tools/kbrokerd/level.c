@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Raises the cluster's level; see level.h. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/old_nodes.h"
+#include "daemon.h"
+#include "kbrokerd/state/state.h"
+#include "kernel.h"
+
+/* A member that has not answered the controller for this long is down, and blocks no raise. */
+#define DOWN_MS		5000
+/* Time for the members' reports, before the controller hands over and the log names old nodes */
+#define SETTLE_MS	2000
+#define LIST_SIZE	64
+
+static void list_add(char list[LIST_SIZE], s32 id)
+{
+	size_t len = strlen(list);
+
+	if (len + sizeof(", 2147483647, ...") <= LIST_SIZE)
+		snprintf(list + len, LIST_SIZE - len, "%s%d", len ? ", " : "", id);
+	else if (list[len - 1] != '.')
+		snprintf(list + len, LIST_SIZE - len, ", ...");
+}
+
+/* The module's level is unknown while the broker is stopped. Its session checks it later. */
+u32 kbd_level_supported(const struct kbd_daemon *daemon)
+{
+	struct kbd_kernel kernel;
+
+	if (!daemon->session)
+		return KBD_LEVEL;
+	if (kbd_kernel_look(daemon->kernel, &kernel))
+		return KBD_LEVEL_MIN;
+	return kernel.level < KBD_MODULE_LEVEL ? kernel.level : KBD_LEVEL;
+}
+
+static bool supports(struct kbd_daemon *daemon, s32 id, u32 level)
+{
+	const struct kbd_report *from = kbd_members_report(daemon, id);
+
+	if (id == daemon->conf.self.id)
+		return kbd_level_supported(daemon) >= level;
+	return from && from->level >= level;
+}
+
+static void put_upgrade(struct kbd_daemon *daemon, struct kbd_buf *buf, u32 level)
+{
+	daemon->level.raising = level;
+	kbd_begin(buf, KBD_UPGRADE);
+	kbd_put_u32(buf, KBD_A_LEVEL, level);
+}
+
+/* ---- on request ---- */
+
+void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call)
+{
+	bool rises = kbd_controller_state(daemon->ctl)->level < KBD_LEVEL;
+	char list[LIST_SIZE] = "", text[KBD_WHY_SIZE];
+	struct kbd_raft_member member;
+	struct kbd_buf buf = { 0 };
+	unsigned int at;
+
+	/* The new member has not reported its level, and would exit at an entry that is too new. */
+	if (kbd_members_is_adding(daemon)) {
+		kbd_calls_refuse(daemon, call, EBUSY, "another daemon is being added; try again");
+		return;
+	}
+	for (at = 0; rises && kbd_raft_member(daemon->raft, at, &member); at++)
+		if (!supports(daemon, member.id, KBD_LEVEL))
+			list_add(list, member.id);
+	if (*list) {
+		snprintf(text, sizeof(text), KBD_OLD_NODES ", or are not running: %s", list);
+		kbd_calls_refuse(daemon, call, EOPNOTSUPP, text);
+		return;
+	}
+	put_upgrade(daemon, &buf, KBD_LEVEL);
+	kbd_controller_rpc(daemon->ctl, call, buf.data, buf.len, uv_now(&daemon->loop));
+	kbd_buf_free(&buf);
+}
+
+/* ---- below the lowest level ---- */
+
+/**
+ * struct census - the members of a cluster whose level is too low, as its controller sees them
+ * @old: those that run, and do not support KBD_LEVEL_MIN
+ * @open: a member may turn out to be old, because the controller has not heard from it yet
+ * @successor: one of these that can be the controller, or -1
+ * @majority: most voters support that level
+ */
+struct census {
+	char old[LIST_SIZE];
+	bool open;
+	s32 successor;
+	bool majority;
+};
+
+/* A daemon of level 0 sends no reports, so its answers in Raft show that it runs. */
+static struct census take_census(struct kbd_daemon *daemon)
+{
+	struct census census = { .successor = -1 };
+	unsigned int voters = 0, ready = 0, at;
+	struct kbd_raft_member member;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		bool votes = member.role == KBD_RAFT_VOTER;
+
+		voters += votes;
+		if (supports(daemon, member.id, KBD_LEVEL_MIN)) {
+			ready += votes;
+		} else if (member.id == daemon->conf.self.id || member.answers) {
+			list_add(census.old, member.id);
+			if (votes && member.up)
+				census.successor = member.id;
+		} else {
+			census.open |= member.silent_ms < DOWN_MS;
+		}
+	}
+	census.majority = 2 * ready > voters;
+	return census;
+}
+
+static bool is_low(const struct kbd_daemon *daemon)
+{
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+
+	return state->index && !kbd_state_is_usable(state);
+}
+
+/* An old controller names nobody, but it registers only old brokers. */
+static void list_from_state(struct kbd_daemon *daemon, s32 controller, char list[LIST_SIZE])
+{
+	const struct kbd_brokers *brokers = &kbd_controller_state(daemon->ctl)->brokers;
+	const struct kbd_broker *broker;
+
+	list_add(list, controller);
+	for (broker = brokers->broker; broker < brokers->broker + brokers->count; broker++)
+		if (!broker->fenced && broker->id != controller &&
+		    broker->id != daemon->conf.self.id)
+			list_add(list, broker->id);
+}
+
+/* Return: false if the level is not too low, or no old node is known. */
+static bool name_old(struct kbd_daemon *daemon, char text[KBD_LEVEL_TEXT_SIZE])
+{
+	struct census census = { 0 };
+	const char *address;
+	s32 controller;
+
+	if (!daemon->raft || !is_low(daemon))
+		return false;
+	controller = kbd_raft_leader(daemon->raft, &address);
+	if (controller == daemon->conf.self.id)
+		census = take_census(daemon);
+	else if (controller >= 0 && *daemon->level.told)
+		return strcmp(strcpy(text, daemon->level.told), KBD_LEVEL_RISES);
+	else if (controller >= 0)
+		list_from_state(daemon, controller, census.old);
+	snprintf(text, KBD_LEVEL_TEXT_SIZE, KBD_OLD_NODES ": %s", census.old);
+	return *census.old;
+}
+
+void kbd_level_explain(struct kbd_daemon *daemon, struct kbd_buf *answer)
+{
+	char text[KBD_LEVEL_TEXT_SIZE];
+
+	if (is_low(daemon))
+		kbd_put_text(answer, KBD_A_MESSAGE,
+			     name_old(daemon, text) ? text : KBD_LEVEL_RISES);
+}
+
+void kbd_level_heard(struct kbd_daemon *daemon, const struct kbd_message *answer)
+{
+	snprintf(daemon->level.told, sizeof(daemon->level.told), "%s",
+		 kbd_u32(&answer->attr[KBD_A_ERROR]) ? "" : kbd_text(&answer->attr[KBD_A_MESSAGE]));
+}
+
+static void raise_or_hand_over(struct kbd_daemon *daemon, u64 now_ms)
+{
+	struct census census = take_census(daemon);
+	struct kbd_buf buf = { 0 };
+
+	if (!*census.old && !census.open && census.majority) {
+		kbd_log("raising the cluster's level from %u to %d",
+			kbd_controller_state(daemon->ctl)->level, KBD_LEVEL_MIN);
+		put_upgrade(daemon, &buf, KBD_LEVEL_MIN);
+		kbd_raft_propose(daemon->raft, buf.data, buf.len, ~0ULL);
+		kbd_buf_free(&buf);
+	} else if (census.successor >= 0 && !daemon->level.raising &&
+		   now_ms - daemon->leads_ms >= SETTLE_MS &&
+		   kbd_level_supported(daemon) >= KBD_LEVEL_MIN) {
+		kbd_members_transfer(daemon, census.successor);
+	} else {
+		return;
+	}
+	daemon->level.due_ms = now_ms + SETTLE_MS;
+}
+
+void kbd_level_tick(struct kbd_daemon *daemon)
+{
+	struct kbd_level *level = &daemon->level;
+	u64 now_ms = uv_now(&daemon->loop);
+	char text[KBD_LEVEL_TEXT_SIZE];
+
+	if (daemon->raft && is_low(daemon) && kbd_daemon_leads(daemon) && now_ms >= level->due_ms)
+		raise_or_hand_over(daemon, now_ms);
+	if (!name_old(daemon, text)) {
+		level->low_ms = 0;
+		return;
+	}
+	level->low_ms = level->low_ms ?: now_ms;
+	if (now_ms - level->low_ms < SETTLE_MS || !strcmp(text, level->logged))
+		return;
+	strcpy(level->logged, text);
+	kbd_log("waiting for cluster level %d, because %s", KBD_LEVEL_MIN, text);
+	kbd_log(KBD_LEVEL_REMEDY);
+}

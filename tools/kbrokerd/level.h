@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Raises the cluster's level (state.h). Each daemon reports the highest level that it and its
+ * module support to the controller.
+ *
+ * A stored log may have a level below KBD_LEVEL_MIN. The daemon then takes part in Raft, but
+ * registers no broker, and as the controller it proposes nothing but the raise to that level. It
+ * does so by itself, once a majority supports the level and no running member lacks it. If one
+ * does, the controller hands over to that member, so that the old nodes keep a working cluster.
+ */
+#ifndef _KBROKERD_LEVEL_H
+#define _KBROKERD_LEVEL_H
+
+#include "kbrokerd/state/encode.h"
+
+#define KBD_LEVEL_TEXT_SIZE	128
+
+struct kbd_daemon;
+
+/**
+ * struct kbd_level - the progress of a raise
+ * @raising: the level that this controller has proposed, or 0
+ * @due_ms: earliest time of the next proposal or handover
+ * @low_ms: since when the daemon has known of old nodes, or 0
+ * @told: the controller's explanation; "" if it gives none, because it is old itself
+ * @logged: the old nodes that the log has named
+ */
+struct kbd_level {
+	u32 raising;
+	u64 due_ms;
+	u64 low_ms;
+	char told[KBD_LEVEL_TEXT_SIZE];
+	char logged[KBD_LEVEL_TEXT_SIZE];
+};
+
+/** kbd_level_supported() - the highest level that this daemon and its module support */
+u32 kbd_level_supported(const struct kbd_daemon *daemon);
+/** kbd_level_upgrade() - handle KBD_UPGRADE: raise the level if all members support it */
+void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call);
+/** kbd_level_explain() - if the level is too low, append a KBD_A_MESSAGE that says why */
+void kbd_level_explain(struct kbd_daemon *daemon, struct kbd_buf *answer);
+/** kbd_level_heard() - take that message from the controller's @answer to this daemon's report */
+void kbd_level_heard(struct kbd_daemon *daemon, const struct kbd_message *answer);
+/** kbd_level_tick() - raise a level that is too low, or log why that has to wait */
+void kbd_level_tick(struct kbd_daemon *daemon);
+
+#endif /* _KBROKERD_LEVEL_H */
