@@ -349,11 +349,11 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 
 /* ---- processes ---- */
 
-/* Does @broker use ACLs that its cluster has not sent yet? A cluster of a lower level has none. */
+/* Does @broker use ACLs that its cluster has not sent yet? */
 static bool kbr_access_lacks_acls(struct kbr_broker *broker)
 {
-	return kbr_access_uses_acls(broker) && !kbr_audit_is_loaded(broker) &&
-	       (kbr_cluster_is_waiting(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES);
+	return kbr_access_uses_acls(broker) && kbr_cluster_is_member(broker) &&
+	       !kbr_audit_is_loaded(broker);
 }
 
 /* Wait until the ACLs have arrived. Poll, because the wait only occurs just after a start and no one event ends it. */

@@ -155,7 +155,6 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 	generate_random_uuid(broker->incarnation);
 	broker->previous_epoch = -1;
 	broker->stored_epoch = -1;
-	broker->meta_level = -1;
 	INIT_WORK(&broker->release, kbr_broker_release_work);
 	broker->started_ms = kbr_clock_now_ms();
 	return broker;

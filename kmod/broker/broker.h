@@ -141,7 +141,6 @@ enum kbr_broker_state {
  * @checkpoint_lock: held while the checkpoint files are written; nests only inside operations
  * @meta_version: the version in meta.properties, for restoring that file (@checkpoint_lock)
  * @meta_journal: its journal.id, or 0 (@checkpoint_lock)
- * @meta_level: its cluster.level, or -1 (@checkpoint_lock, READ_ONCE)
  * @checkpoints_due: a checkpointed offset has changed
  * @checkpoints_unknown: the contents of the checkpoint files are unknown: a write failed, or the last shutdown was
  *	unclean (READ_ONCE, WRITE_ONCE)
@@ -275,7 +274,6 @@ struct kbr_broker {
 	struct mutex checkpoint_lock;
 	s32 meta_version;
 	u32 meta_journal;
-	s64 meta_level;
 	atomic_t checkpoints_due;
 	bool checkpoints_unknown;
 	DECLARE_BITMAP(checkpoints_stale, KBR_STALE_BITS);

@@ -43,7 +43,6 @@ int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16])
 	spin_lock_init(&cluster->lock);
 	atomic64_set(&cluster->epoch, -1);
 	cluster->controller = -1;
-	cluster->level = broker->meta_level;
 	cluster->started_ms = kbr_clock_mono_ms();
 	cluster->joined = READ_ONCE(broker->state) == KBR_BROKER_RUNNING;
 	xa_init(&cluster->peers);
@@ -139,16 +138,20 @@ static void kbr_cluster_rack_locked(struct kbr_cluster *cluster, char rack[KBROK
 		KBROKER_RACK_MAX + 1);
 }
 
-s64 kbr_cluster_known_level(const struct kbr_broker *broker)
+u32 kbr_cluster_level(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 
-	return cluster ? READ_ONCE(cluster->level) : -1;
+	return cluster ? READ_ONCE(cluster->level) : 0;
 }
 
-u32 kbr_cluster_level(const struct kbr_broker *broker)
+int kbr_cluster_check_level(const struct kbr_broker *broker, u32 level, struct kbr_refusal *why)
 {
-	return max(kbr_cluster_known_level(broker), 0LL);
+	if (!kbr_cluster_is_member(broker) || level <= kbr_cluster_level(broker))
+		return 0;
+	return kbr_cluster_check_informed(broker, why) ?:
+	       kbr_refuse(why, -EOPNOTSUPP, 0, "a config needs cluster level %u: %s", level,
+			  "run 'kbroker cluster upgrade' once all nodes have this version");
 }
 
 bool kbr_cluster_is_restored(const struct kbr_broker *broker)
@@ -212,8 +215,6 @@ void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *in
 
 /* How long after a start clients wait for the cluster's state before they are refused, ms */
 #define KBR_CLUSTER_STATE_MS	60000
-/* From this level on, all daemons confirm their contact with the controller. */
-#define KBR_CLUSTER_CONFIRMS	8
 
 void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 {
@@ -282,9 +283,6 @@ bool kbr_cluster_is_outdated(const struct kbr_broker *broker)
 
 	if (limit_ms == S64_MAX || !kbr_cluster_is_member(broker))
 		return false;
-	/* An older daemon never confirms that it has a controller. */
-	if (!kbr_cluster_is_waiting(broker) && kbr_cluster_level(broker) < KBR_CLUSTER_CONFIRMS)
-		return false;
 	since = READ_ONCE(broker->cluster->confirmed_ms);
 	return !since || kbr_clock_boot_ms() - since > limit_ms;
 }
@@ -347,7 +345,7 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		WRITE_ONCE(cluster->controller_lost, change->controller < 0);
 		cluster->voters = change->voters;
 	} else if (change->epoch >= 0) {
-		/* An epoch implies a controller, even if an old daemon does not send the controller's id. */
+		/* An epoch implies a controller, even if the change does not name it. */
 		WRITE_ONCE(cluster->controller_lost, false);
 	}
 	if (change->has_metadata_offset)
@@ -356,12 +354,10 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		WRITE_ONCE(cluster->confirmed_ms, kbr_clock_boot_ms());
 	if (change->rack)
 		strscpy(cluster->rack, change->rack, sizeof(cluster->rack));
-	/*
-	 * The controller's level counts even if it is lower, as after the recovery from an old
-	 * copy: older nodes may join then. A controller that has never sent a level is at level 0.
-	 */
-	if (change->level || change->partial || (change->epoch >= 0 && cluster->level < 0))
+	if (change->has_level)
 		WRITE_ONCE(cluster->level, change->level);
+	else if (change->epoch >= 0 && !cluster->level)
+		WRITE_ONCE(cluster->level, KBR_CLUSTER_LEVEL_MIN);
 	if (change->restored)
 		WRITE_ONCE(cluster->restored, true);
 	if (change->has_lacks_topics)

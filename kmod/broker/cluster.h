@@ -10,7 +10,7 @@
  *
  * A member starts without a broker epoch: it leads no partition and
  * acknowledges no record until the controller has given it one. This file
- * makes no decisions. Except for the identity and the level, which are on the
+ * makes no decisions. Except for the identity, which is on the
  * disk, everything comes from kbr_cluster_set() and kbr_cluster_peer_set() and
  * is forgotten with the broker. Until kbr_cluster_is_informed(), the absence of
  * a topic, a broker or a group therefore proves nothing.
@@ -28,44 +28,9 @@
 #include "broker/broker.h"
 #include "broker/server_ops.h"
 
-/* Highest cluster level (a feature version that all nodes agree on, tools/kbrokerd/state/state.h) this module knows */
+/* The cluster levels (feature versions that all nodes agree on) at which the module runs */
+#define KBR_CLUSTER_LEVEL_MIN	10
 #define KBR_CLUSTER_LEVEL	10
-/* From this cluster level on, all brokers compact their replicas. */
-#define KBR_CLUSTER_COMPACTS	2
-/* From this cluster level on, all brokers support transactions. */
-#define KBR_CLUSTER_TXNS	2
-/* From this cluster level on, all brokers can read the records of the consumer group protocol. */
-#define KBR_CLUSTER_CONSUMERS	2
-/* From this cluster level on, the cluster's metadata stores users, ACLs and quotas. */
-#define KBR_CLUSTER_ENTRIES	3
-/* From this cluster level on, all brokers support mapping principals to Unix users. */
-#define KBR_CLUSTER_MAPPINGS	4
-/* From this cluster level on, all brokers support cgroup quotas and controller_mutation_rate. */
-#define KBR_CLUSTER_CGROUPS	4
-/* From this level on all brokers serve transaction.version 2 */
-#define KBR_CLUSTER_TXNS_V2	4
-/* From this level on all brokers serve share groups, and know their records and configs */
-#define KBR_CLUSTER_SHARE_GROUPS	6
-/* From this level on all brokers know the pages of a share group's state, jobs that wait, and the calls for them */
-#define KBR_CLUSTER_SHARE_EXTENDED	7
-/* From this cluster level on, transaction coordinators keep a deleted topic's markers, in case it is undeleted. */
-#define KBR_CLUSTER_OWED	5
-/* From this level on, brokers adjust groups and transactions to logs that have lost records. */
-#define KBR_CLUSTER_LOSSES	8
-/* From this level on, leaders show workers their figures, isolate jobs, and delay revoked ones. */
-#define KBR_CLUSTER_WORKERS	8
-/* The level from which the controller can check a request without carrying it out */
-#define KBR_CLUSTER_VALIDATES	8
-/* From this level on, leaders recognise a batch that a former leader sends again. */
-#define KBR_CLUSTER_RESENDS	9
-/* From this level on, a leader sends a new replica the producers that it cannot find in the log. */
-#define KBR_CLUSTER_PRODUCERS	10
-/* From this level on, a follower without readers lets its leader defer high watermarks. */
-#define KBR_CLUSTER_DEFERS	10
-/* From this level on, tiered logs have a history, and followers copy it. */
-#define KBR_CLUSTER_HISTORIES	10
-/* From this level on, coordinators store the positions of devices in transactions. */
-#define KBR_CLUSTER_DEVICE_OFFSETS	10
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */
@@ -135,7 +100,8 @@ struct kbr_cluster_info {
  * @has_metadata_offset: @metadata_offset is valid
  * @metadata_offset: how much of the cluster's metadata log the broker has received
  * @rack: NULL: not changed
- * @level: cluster level that all nodes have agreed on; 0: not changed, unless @partial is set
+ * @has_level: @level is valid
+ * @level: cluster level that all nodes have agreed on
  * @partial: the cluster's topics and partitions follow this @epoch
  * @has_tls: @tls is valid
  * @tls: KBROKER_CLUSTER_TLS_*
@@ -161,6 +127,7 @@ struct kbr_cluster_change {
 	bool has_metadata_offset;
 	u64 metadata_offset;
 	const char *rack;
+	bool has_level;
 	u32 level;
 	bool partial;
 	bool has_tls;
@@ -261,14 +228,14 @@ bool kbr_cluster_expects_rights(const struct kbr_broker *broker);
 bool kbr_cluster_rights_are_late(const struct kbr_broker *broker);
 /** kbr_cluster_is_outdated() - has controller.absence.max.ms passed? Any context */
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker);
-/** kbr_cluster_known_level() - return the last agreed level; -1 if standalone or never received */
-s64 kbr_cluster_known_level(const struct kbr_broker *broker);
-/**
- * kbr_cluster_level() - return the level whose features @broker may use; 0 if it knows no level
- *
- * Call kbr_cluster_check_informed() before telling a user that the level is too low.
- */
+/** kbr_cluster_level() - return the agreed level; 0 if @broker is standalone or was not told yet */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
+/**
+ * kbr_cluster_check_level() - may @broker use a config that needs the cluster level @level?
+ *
+ * Return: 0; -EOPNOTSUPP; -EAGAIN the broker does not know the level yet.
+ */
+int kbr_cluster_check_level(const struct kbr_broker *broker, u32 level, struct kbr_refusal *why);
 /** kbr_cluster_is_restored() - has @broker started from an old copy of its directory? */
 bool kbr_cluster_is_restored(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */

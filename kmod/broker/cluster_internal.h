@@ -59,7 +59,7 @@ struct kbr_requests {
  * @peers_lock: held over a change of @peers, which may allocate
  * @peers_count: entries of @peers
  * @requests: open requests to the controller
- * @level: cluster level that all nodes have agreed on, -1 if never received (READ_ONCE)
+ * @level: cluster level that all nodes have agreed on, 0 until it is received (READ_ONCE)
  * @informed: see kbr_cluster_is_informed(); never cleared (acquire, release)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @restored: see kbr_cluster_is_restored() (READ_ONCE)
@@ -87,7 +87,7 @@ struct kbr_cluster {
 	struct mutex peers_lock;
 	unsigned int peers_count;
 	struct kbr_requests requests;
-	s64 level;
+	u32 level;
 	bool informed;
 	u8 tls;
 	bool restored;

@@ -1181,11 +1181,6 @@ int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len)
 	return err;
 }
 
-bool kbr_partition_keeps_history(const struct kbr_partition *part)
-{
-	return !part->replicas || kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_HISTORIES;
-}
-
 int kbr_partition_history(struct kbr_partition *part, void **buf, size_t *len)
 {
 	struct kbr_broker *broker = part->topic->broker;

@@ -463,8 +463,6 @@ struct kbr_partition_info {
 
 /** kbr_partition_producers() - serialize the log's idempotent producers as kbr_producer_encode() does; 0 or -errno */
 int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len);
-/** kbr_partition_keeps_history() - may the log have a history (storage/log_history.h)? */
-bool kbr_partition_keeps_history(const struct kbr_partition *part);
 /** kbr_partition_history() - copy that history into *@buf, to be kvfree()d; 0 or -errno */
 int kbr_partition_history(struct kbr_partition *part, void **buf, size_t *len);
 /** kbr_partition_newest_ms() - return the approximate timestamp of the last record, -1 if this broker knows none */

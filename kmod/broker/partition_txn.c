@@ -159,8 +159,7 @@ static int kbr_partition_abort_fn(void *arg)
 			continue;
 		if (newer && (view.id != newer->producer_id || view.epoch >= newer->producer_epoch))
 			continue;
-		if (newer && kbr_partition_cut_since(part, view.txn_first) &&
-		    kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_LOSSES)
+		if (newer && kbr_partition_cut_since(part, view.txn_first))
 			continue;
 		marker = (struct kbr_txn_marker) {
 			.producer_id = view.id,

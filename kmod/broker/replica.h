@@ -322,7 +322,6 @@ int kbr_replica_check_isr(struct kbr_partition *part);
  * @start: its log start, -1 if not reported
  * @hw: the last high watermark that it received, -1 none
  * @cleaned: offset up to which its log is compacted, -1 if not reported
- * @has_partition_epoch: @partition_epoch is valid; older brokers do not send it
  * @partition_epoch: the newest state of the partition that its broker has applied
  */
 struct kbr_replica_fetch {
@@ -335,7 +334,6 @@ struct kbr_replica_fetch {
 	s64 start;
 	s64 hw;
 	s64 cleaned;
-	bool has_partition_epoch;
 	s32 partition_epoch;
 };
 

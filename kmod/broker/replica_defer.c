@@ -19,8 +19,6 @@ bool kbr_replica_allow_defer(struct kbr_partition *part, s64 end)
 	struct kbr_handle_counts opens;
 	bool allow;
 
-	if (kbr_cluster_level(part->topic->broker) < KBR_CLUSTER_DEFERS)
-		return false;
 	kbr_handles_count(part, &opens);
 	/* A reader that these lockless checks miss has yet to call kbr_replica_forbid_defer(). */
 	if (opens.readers || opens.writers || waitqueue_active(&part->wait))

@@ -80,7 +80,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 		position->last_epoch = kbr_log_epoch_before(&part->log, position->end);
 		position->cleaned = kbr_replica_cleaned(part);
 		position->history = -1;
-		if (unlikely(READ_ONCE(part->log.tier.active)) && kbr_partition_keeps_history(part))
+		if (unlikely(READ_ONCE(part->log.tier.active)))
 			position->history = READ_ONCE(part->log.tier.history_sum);
 	}
 	srcu_read_unlock(&broker->io, idx);
@@ -126,7 +126,7 @@ static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_e
  */
 static int kbr_replica_follow_history(struct kbr_log *log, const struct kbr_fetched_part *fetched)
 {
-	if (!fetched->history.at || fetched->history_sum == READ_ONCE(log->tier.history_sum) ||
+	if (!fetched->tiered || fetched->history_sum == READ_ONCE(log->tier.history_sum) ||
 	    max(fetched->start, fetched->remote_end) < kbr_log_start(log))
 		return 0;
 	if (kbr_crc32c(0, fetched->history.at, fetched->history.len) != fetched->history_sum)
@@ -153,7 +153,7 @@ int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
 		else if (fetched->floor >= kbr_log_start(log))
 			kbr_log_tier_drop(log);
 		kbr_log_raise_floor(log, fetched->floor);
-		if (fetched->history.at && fetched->start == kbr_log_start(log) &&
+		if (fetched->tiered && fetched->start == kbr_log_start(log) &&
 		    kbr_log_last_epoch(log) < 0 && fetched->prior_epoch <= leader_epoch)
 			kbr_log_note_prior_epoch(log, fetched->prior_epoch);
 	}

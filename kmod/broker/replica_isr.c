@@ -111,7 +111,7 @@ static void kbr_replica_note_fetch(struct kbr_partition *part,
 	progress->start = fetch->start;
 	progress->hw = min(fetch->hw, fetch->offset);
 	progress->cleaned = min(fetch->cleaned, fetch->offset);
-	progress->partition_epoch = fetch->has_partition_epoch ? fetch->partition_epoch : S32_MAX;
+	progress->partition_epoch = fetch->partition_epoch;
 	kbr_replica_note_time(progress,
 			      kbr_replica_has(progress, READ_ONCE(part->topic->config.flush_async)),
 			      end, now_ms);

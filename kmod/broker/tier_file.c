@@ -143,8 +143,6 @@ int kbr_tier_remember(struct kbr_broker *broker, const struct kbroker_tier_histo
 
 	if (!err && history->leader_epoch != kbr_partition_leader_epoch(part))
 		err = -ESTALE;
-	if (!err && !kbr_partition_keeps_history(part))
-		err = -EOPNOTSUPP;
 	err = err ?: kbr_log_history_set(&part->log, data, history->len);
 	if (!err)
 		kbr_tier_wake(part);

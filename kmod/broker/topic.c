@@ -50,6 +50,17 @@ bool kbr_topic_name_internal(const char *name)
 	return match_string(names, ARRAY_SIZE(names), name) >= 0;
 }
 
+int kbr_topic_configure(struct kbr_topic_config *config, const char *name,
+			const struct kbr_broker_config *broker, const struct kbr_config_set *set,
+			struct kbr_refusal *why)
+{
+	int err = kbr_topic_config_apply(config, broker, set, why);
+
+	if (!strcmp(name, KBR_OFFSETS_TOPIC))
+		config->log.compact = true;
+	return err;
+}
+
 int kbr_topic_check_name_free(const char *name, struct kbr_refusal *why)
 {
 	if (!kbr_topic_name_internal(name))
@@ -123,7 +134,8 @@ struct kbr_topic *kbr_topic_alloc(struct kbr_broker *broker, struct kbr_topic_re
 			goto no_memory;
 		array->count++;
 	}
-	if (kbr_topic_config_apply(&topic->config, &broker->config, &found->configs, why)) {
+	if (kbr_topic_configure(&topic->config, found->name, &broker->config, &found->configs,
+				why)) {
 		kbr_topic_put(topic);
 		return ERR_PTR(-EINVAL);
 	}

@@ -187,6 +187,14 @@ struct kbr_topic_change {
 int kbr_topic_name_check(const char *name, struct kbr_refusal *why);
 /** kbr_topic_name_internal() - is @name that of an internal topic of Kafka, such as __consumer_offsets? */
 bool kbr_topic_name_internal(const char *name);
+/**
+ * kbr_topic_configure() - kbr_topic_config_apply() for the topic @name
+ *
+ * __consumer_offsets is compacted whatever @set says, since nothing else removes its old records.
+ */
+int kbr_topic_configure(struct kbr_topic_config *config, const char *name,
+			const struct kbr_broker_config *broker, const struct kbr_config_set *set,
+			struct kbr_refusal *why);
 /** kbr_topic_check_name_free() - return -EINVAL if @name is reserved for an internal topic, else 0 */
 int kbr_topic_check_name_free(const char *name, struct kbr_refusal *why);
 /**

@@ -623,7 +623,7 @@ void kbr_trash_sync_ids(struct kbr_topic *topic)
 	}
 }
 
-struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
+struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic)
 {
 	struct kbr_broker *broker = topic->broker;
 	struct kbr_partition *part;
@@ -640,7 +640,7 @@ struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
 	kept = kbr_trash_create(topic, -1);
 	if (!kept)
 		return NULL;
-	kept->marked = marked;
+	kept->marked = true;
 	do {
 		room = READ_ONCE(broker->env.room);
 		err = kbr_kept_write(kept, topic, false);

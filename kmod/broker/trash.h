@@ -113,12 +113,11 @@ void kbr_trash_tidy(struct kbr_broker *broker, s64 now_ms);
 void kbr_trash_sync_ids(struct kbr_topic *topic);
 /**
  * kbr_trash_begin() - store the data that undelete needs, before @topic is deleted
- * @marked: see &struct kbr_kept
  *
  * Return: an entry for kbr_trash_take(), and then kbr_trash_end() or kbr_trash_cancel(); NULL if the topic is not to be
  * kept, or cannot be.
  */
-struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked);
+struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic);
 /** kbr_trash_cancel() - undo kbr_trash_begin() if the topic is not deleted after all; @kept may be NULL */
 void kbr_trash_cancel(struct kbr_broker *broker, struct kbr_kept *kept);
 /**

@@ -103,13 +103,9 @@ static int kbr_txn_move_reader(struct kbr_open *open, struct kbr_devtxn *old,
 /* X6: wait without the reader's lock, so that the open's other calls fail instead of waiting. */
 static int kbr_txn_set_reader(struct kbr_open *open, struct kbr_devtxn *txn)
 {
-	struct kbr_broker *broker = kbr_open_topic(open)->broker;
 	struct kbr_devtxn *old;
 	int err;
 
-	if (txn && kbr_cluster_is_member(broker) &&
-	    kbr_cluster_level(broker) < KBR_CLUSTER_DEVICE_OFFSETS)
-		return -EOPNOTSUPP;
 	do {
 		if (mutex_lock_interruptible(&open->reader.lock))
 			return -ERESTARTSYS;

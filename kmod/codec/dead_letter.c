@@ -10,6 +10,8 @@
 
 /* A letter's batch exceeds the job's record by less than this. */
 #define KBR_DEAD_LETTER_OWN_BYTES	2048
+/* Number of headers that a letter adds to those of its job */
+#define KBR_DEAD_LETTER_OWN_HEADERS	8
 
 static bool kbr_dead_letter_plain(char c)
 {
@@ -49,8 +51,9 @@ static void kbr_dead_letter_put_number(struct kbr_wire_writer *w, const char *na
 }
 
 /* Copy the headers of @rec so that there are at most @most, and return their number. The last one holds the surplus. */
-static u32 kbr_dead_letter_put_copies(struct kbr_wire_writer *w, const struct kbr_record *rec, u32 most)
+static u32 kbr_dead_letter_put_copies(struct kbr_wire_writer *w, const struct kbr_record *rec)
 {
+	const u32 most = KBR_RECORD_HEADERS_MAX - KBR_DEAD_LETTER_OWN_HEADERS;
 	const u8 *rest = rec->headers, *end = rest + rec->headers_len;
 	struct kbr_header header;
 	u32 i;
@@ -70,30 +73,27 @@ void *kbr_dead_letter_build(const struct kbr_dead_letter *letter, size_t *len)
 {
 	const char *message = letter->damaged ? KBR_DEAD_LETTER_DAMAGED :
 			      letter->rejected ? "rejected by the worker" : "delivery count limit exceeded";
-	u32 own = letter->failed_ms ? 8 : 6, copies = KBR_RECORD_HEADERS_MAX - (letter->failed_ms ? own : 0);
 	struct kbr_record rec = letter->rec;
 	struct kbr_batch_builder bld;
 	struct kbr_wire_writer w;
 	void *buf;
 
-	if (letter->failed_ms && kbr_record_size(&rec, 0, 0) > KBR_BATCH_BYTES_MAX - KBR_DEAD_LETTER_OWN_BYTES)
+	if (kbr_record_size(&rec, 0, 0) > KBR_BATCH_BYTES_MAX - KBR_DEAD_LETTER_OWN_BYTES)
 		rec = (struct kbr_record) { .offset = rec.offset, .timestamp = rec.timestamp };
 	kbr_wire_writer_init(&w, 2 * KBR_BATCH_BYTES_MAX, false);
 	if (rec.headers_len)
-		rec.headers_count = kbr_dead_letter_put_copies(&w, &rec, copies);
+		rec.headers_count = kbr_dead_letter_put_copies(&w, &rec);
 	kbr_dead_letter_put(&w, "topic", letter->topic, strlen(letter->topic));
 	kbr_dead_letter_put_number(&w, "partition", letter->partition);
 	kbr_dead_letter_put_number(&w, "offset", rec.offset);
 	kbr_dead_letter_put(&w, "group", letter->group.at, letter->group.len);
 	kbr_dead_letter_put_number(&w, "delivery.count", letter->deliveries);
 	kbr_dead_letter_put(&w, "message", message, strlen(message));
-	if (letter->failed_ms) {
-		kbr_dead_letter_put(&w, "reason", letter->reason.at, letter->reason.len);
-		kbr_dead_letter_put_number(&w, "time", letter->failed_ms);
-	}
+	kbr_dead_letter_put(&w, "reason", letter->reason.at, letter->reason.len);
+	kbr_dead_letter_put_number(&w, "time", letter->failed_ms);
 	rec.headers = w.buf;
 	rec.headers_len = w.len;
-	rec.headers_count += own;
+	rec.headers_count += KBR_DEAD_LETTER_OWN_HEADERS;
 	*len = KBR_BATCH_HEADER_LEN + kbr_record_size(&rec, 0, 0);
 	buf = w.err ? NULL : kvmalloc(*len, GFP_KERNEL_ACCOUNT);
 	if (buf) {

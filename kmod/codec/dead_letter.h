@@ -25,7 +25,7 @@
  * @deliveries: how often it was delivered
  * @rejected: true if a worker rejected the job, false if the job reached the delivery limit
  * @damaged: no replica can read the job's record
- * @failed_ms: when the job failed for good; 0 leaves out the headers that 0.3.0 did not write
+ * @failed_ms: when the job failed for good
  * @reason: the worker's own words, which may be empty
  */
 struct kbr_dead_letter {
@@ -51,7 +51,7 @@ void kbr_dead_letter_topic(char name[KBR_TOPIC_NAME_MAX + 1], const char *topic,
  * kbr_dead_letter_build() - build a batch with the dead letter; kvfree() it. Returns NULL if out of memory.
  * @len: out: size of the batch; 0 if the dead letter exceeds the limits of a record
  *
- * With @letter->failed_ms every job gets a letter. Surplus headers of the job become the value of one header, and the
+ * Every job gets a letter. Surplus headers of the job become the value of one header, and the
  * letter has no copy of a job that is too large for any batch.
  */
 void *kbr_dead_letter_build(const struct kbr_dead_letter *letter, size_t *len);

@@ -18,8 +18,6 @@
 #define KBR_CONFIG_RAM_PART	16
 /* By default, one segment may stay open for each this many bytes of RAM. */
 #define KBR_CONFIG_RAM_FOR_FILES	(512 << 10)
-/* From this cluster level on, cleanup.policy can be empty. */
-#define KBR_NO_POLICY_LEVEL	5
 #define TOPIC(field)	offsetof(struct kbr_topic_config, field)
 #define UNUSED(field)	TOPIC(unused.field)
 #define BROKER(field)	offsetof(struct kbr_broker_config, field)
@@ -33,8 +31,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * The retention policy for old records. ``delete`` deletes whole segments, according to
 	 * ``retention.ms`` and ``retention.bytes``. ``compact`` retains the latest record for each
 	 * key, and requires every record to have a key. A cluster accepts ``compact`` only for
-	 * individual topics, and from level %KBR_CLUSTER_COMPACTS on. With an empty value, no
-	 * record is removed; a cluster needs level %KBR_NO_POLICY_LEVEL for that.
+	 * individual topics. With an empty value, no record is removed.
 	 */
 	{ "cleanup.policy", "log.cleanup.policy", KBR_CONFIG_POLICY, TOPIC(log),
 	  0, KBR_POLICY_DELETE + KBR_POLICY_COMPACT, KBR_POLICY_DELETE },
@@ -159,7 +156,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * Kafka: also fails to compact or search larger records that are already stored.
 	 */
 	{ "max.decompressed.message.bytes", "max.decompressed.message.bytes", KBR_CONFIG_U32,
-	  TOPIC(packed_record_max), 1, INT_MAX - 8, INT_MAX - 8, .level = 8 },
+	  TOPIC(packed_record_max), 1, INT_MAX - 8, INT_MAX - 8 },
 	/*
 	 * The largest record batch that the topic accepts, measured after compression.
 	 * Kafka: has no upper limit for this config.
@@ -237,8 +234,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * Whether the topic uses tiered storage. Its records are then uploaded to
 	 * ``remote.log.storage.location``. ``local.retention.ms`` and ``local.retention.bytes``
 	 * limit the part on the local disk, while ``retention.ms`` and ``retention.bytes`` cover
-	 * both tiers. It can be ``true`` only for individual topics, and not for compacted ones. A
-	 * cluster needs level %KBR_TIER_LEVEL for that.
+	 * both tiers. It can be ``true`` only for individual topics, and not for compacted ones.
 	 */
 	{ "remote.storage.enable", "remote.storage.enable", KBR_CONFIG_BOOL, TOPIC(log.tiered) },
 	/*
@@ -301,8 +297,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * only while it is set.
 	 * Kafka: has no such config.
 	 */
-	{ "dead.letter.source", NULL, KBR_CONFIG_LABEL, TOPIC(dead_source), .local = true,
-	  .level = KBR_DEAD_SOURCE_LEVEL },
+	{ "dead.letter.source", NULL, KBR_CONFIG_LABEL, TOPIC(dead_source), .local = true },
 	/*
 	 * Makes the topic a mirror, which rejects producers and stores records at the offsets that
 	 * they have in the source. ``kbroker mirror`` and ``kbroker restore`` set it to a name that
@@ -310,14 +305,14 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * it is set.
 	 * Kafka: has no such config.
 	 */
-	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
+	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true },
 	/*
 	 * The folder of a tiered topic in remote storage, if it is not named after the topic's id.
 	 * ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic continues
 	 * from the records of a lost topic. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
-	{ "remote.storage.id", NULL, KBR_CONFIG_LABEL, TOPIC(tier_id), .local = true, .level = 9 },
+	{ "remote.storage.id", NULL, KBR_CONFIG_LABEL, TOPIC(tier_id), .local = true },
 	/*
 	 * The consumer groups and queues that ``retention.ms`` waits for. A segment is deleted only
 	 * when each of them has committed or finished all its records, or after
@@ -328,15 +323,15 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * cannot be set on a compacted topic. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
-	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold), .level = 7 },
+	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold) },
 	/*
 	 * The maximum time for which ``retention.hold.groups`` holds an unfinished segment.
 	 * ``retention.ms`` applies again once both the segment's newest record and its last write
 	 * are older than this. -1 means no limit. It is listed only while it is set.
 	 * Kafka: has no such config.
 	 */
-	{ "retention.hold.max.ms", NULL, KBR_CONFIG_S64, TOPIC(log.hold_ms), -1, S64_MAX, KBR_HOLD_MS_DEFAULT,
-	  .level = 7 },
+	{ "retention.hold.max.ms", NULL, KBR_CONFIG_S64, TOPIC(log.hold_ms),
+	  -1, S64_MAX, KBR_HOLD_MS_DEFAULT },
 };
 
 /* Sorted by name; the broker-wide defaults of topics come from the table above. */
@@ -392,13 +387,12 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * controller last confirmed its users and permissions. After that, it rejects logins and
 	 * closes connections at their next request. At startup, it must reach the controller before
 	 * it serves clients. Devices and replication are not affected. With a limit, a cluster that
-	 * loses its majority also stops serving Kafka clients. Below cluster level
-	 * %KBR_CLUSTER_CONFIRMS, the limit applies only at startup.
+	 * loses its majority also stops serving Kafka clients.
 	 * Default: no limit
 	 * Kafka: has no such config.
 	 */
 	{ "controller.absence.max.ms", NULL, KBR_CONFIG_S64, BROKER(controller_absence_ms),
-	  5000, S64_MAX, S64_MAX, .local = true, .level = 8 },
+	  5000, S64_MAX, S64_MAX, .local = true },
 	/*
 	 * The replication factor for topics that are created through this broker without one. A
 	 * standalone broker accepts only 1.
@@ -415,8 +409,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * need this config.
 	 * Kafka: has no such config, and always rejects the request.
 	 */
-	{ "delete.records.compacted.enable", NULL, KBR_CONFIG_BOOL, BROKER(delete_compacted),
-	  .level = 9 },
+	{ "delete.records.compacted.enable", NULL, KBR_CONFIG_BOOL, BROKER(delete_compacted) },
 	/*
 	 * The time for which the records of a deleted topic stay on disk, so that
 	 * ``kbroker topic undelete`` can restore it. It also applies to a replica that was moved to
@@ -446,7 +439,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: also accepts custom classes.
 	 */
 	{ "group.consumer.assignors", NULL, KBR_CONFIG_CHOICE, BROKER(consumer_assignors),
-	  .words = { "uniform,range", "uniform", "range,uniform", "range" }, .level = 5 },
+	  .words = { "uniform,range", "uniform", "range,uniform", "range" } },
 	/*
 	 * The heartbeat interval for members with ``group.protocol=consumer``, which receive their
 	 * assignment in the heartbeat response. It must be lower than
@@ -454,32 +447,32 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * ``consumer.heartbeat.interval.ms``.
 	 */
 	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_heartbeat_ms.value), 1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
+	  BROKER(consumer_heartbeat_ms.value), 1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS },
 	/* The maximum ``consumer.heartbeat.interval.ms`` that a group can set. */
 	{ "group.consumer.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_heartbeat_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
+	  BROKER(consumer_heartbeat_ms.max), 1, INT_MAX, KBR_HOUR_MS },
 	/* The maximum ``consumer.session.timeout.ms`` that a group can set. */
 	{ "group.consumer.max.session.timeout.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_session_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
+	  BROKER(consumer_session_ms.max), 1, INT_MAX, KBR_HOUR_MS },
 	/*
 	 * The maximum number of members in a group with ``group.protocol=consumer``.
 	 * ``group.max.size`` applies instead if it is lower. It is capped at 5000.
 	 * Unit: members
 	 */
 	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
-	  1, INT_MAX, INT_MAX, .level = 5 },
+	  1, INT_MAX, INT_MAX },
 	/* The minimum ``consumer.heartbeat.interval.ms`` that a group can set. */
 	{ "group.consumer.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_heartbeat_ms.min), 1, INT_MAX, 10, .level = 8 },
+	  BROKER(consumer_heartbeat_ms.min), 1, INT_MAX, 10 },
 	/* The minimum ``consumer.session.timeout.ms`` that a group can set. */
 	{ "group.consumer.min.session.timeout.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_session_ms.min), 1, INT_MAX, 100, .level = 8 },
+	  BROKER(consumer_session_ms.min), 1, INT_MAX, 100 },
 	/*
 	 * The time after which a member with ``group.protocol=consumer`` is removed if it sends no
 	 * heartbeat. A group can override it with ``consumer.session.timeout.ms``.
 	 */
 	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32,
-	  BROKER(consumer_session_ms.value), 1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
+	  BROKER(consumer_session_ms.value), 1, INT_MAX, KBR_CONSUMER_SESSION_MS },
 	/*
 	 * The time that the coordinator waits for more members to join an empty group before the
 	 * first rebalance. Each new member restarts the wait.
@@ -508,7 +501,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  1, INT_MAX, 6000 },
 	/* The default ``share.delivery.count.limit`` for share groups. */
 	{ "group.share.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.value),
-	  1, 1000, 5, .level = 6 },
+	  1, 1000, 5 },
 	/*
 	 * The maximum time that ``kbroker broker stop`` waits for workers and share consumers to
 	 * finish the jobs that the shutdown would interrupt. No such jobs are delivered in the
@@ -518,62 +511,62 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "group.share.drain.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_drain_ms),
-	  0, KBR_HOUR_MS, 10000, .level = 7 },
+	  0, KBR_HOUR_MS, 10000 },
 	/* The default ``share.heartbeat.interval.ms`` for share groups. */
 	{ "group.share.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.value),
-	  1, INT_MAX, 5000, .level = 6 },
+	  1, INT_MAX, 5000 },
 	/* The maximum ``share.delivery.count.limit`` that a share group can set. */
 	{ "group.share.max.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.max),
-	  1, 1000, 1000, .level = 6 },
+	  1, 1000, 1000 },
 	/* The maximum ``share.heartbeat.interval.ms`` that a share group can set. */
 	{ "group.share.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.max),
-	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
+	  1, INT_MAX, KBR_HOUR_MS },
 	/* The maximum ``share.partition.max.record.locks`` that a share group can set. */
 	{ "group.share.max.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.max),
-	  1, KBR_SHARE_JOBS_MAX, KBR_SHARE_JOBS_MAX, .level = 6 },
+	  1, KBR_SHARE_JOBS_MAX, KBR_SHARE_JOBS_MAX },
 	/* The maximum ``share.record.lock.duration.ms`` that a share group can set. */
 	{ "group.share.max.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.max),
-	  1, KBR_HOUR_MS, KBR_HOUR_MS, .level = 6 },
+	  1, KBR_HOUR_MS, KBR_HOUR_MS },
 	/* The maximum ``share.session.timeout.ms`` that a share group can set. */
 	{ "group.share.max.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.max),
-	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
+	  1, INT_MAX, KBR_HOUR_MS },
 	/*
 	 * The maximum number of Kafka share consumers that can fetch from this broker at the same
 	 * time.
 	 * Unit: sessions
 	 */
 	{ "group.share.max.share.sessions", NULL, KBR_CONFIG_U32, BROKER(share_sessions_max),
-	  1, INT_MAX, 2000, .memory = 4096, .level = 6 },
+	  1, INT_MAX, 2000, .memory = 4096 },
 	/*
 	 * The maximum number of Kafka share consumers in a share group.
 	 * Unit: members
 	 */
 	{ "group.share.max.size", NULL, KBR_CONFIG_U32, BROKER(share_max_size),
-	  1, 1000, 200, .level = 6 },
+	  1, 1000, 200 },
 	/* The minimum ``share.delivery.count.limit`` that a share group can set. */
 	{ "group.share.min.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.min),
-	  1, 1000, 1, .level = 6 },
+	  1, 1000, 1 },
 	/* The minimum ``share.heartbeat.interval.ms`` that a share group can set. */
 	{ "group.share.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.min),
-	  1, INT_MAX, 10, .level = 6 },
+	  1, INT_MAX, 10 },
 	/* The minimum ``share.partition.max.record.locks`` that a share group can set. */
 	{ "group.share.min.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.min),
-	  1, KBR_SHARE_JOBS_MAX, 1, .level = 6 },
+	  1, KBR_SHARE_JOBS_MAX, 1 },
 	/* The minimum ``share.record.lock.duration.ms`` that a share group can set. */
 	{ "group.share.min.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.min),
-	  1, KBR_HOUR_MS, 1000, .level = 6 },
+	  1, KBR_HOUR_MS, 1000 },
 	/* The minimum ``share.session.timeout.ms`` that a share group can set. */
 	{ "group.share.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.min),
-	  1, INT_MAX, 100, .level = 6 },
+	  1, INT_MAX, 100 },
 	/* The default ``share.partition.max.record.locks`` for share groups. */
 	{ "group.share.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.value),
-	  1, KBR_SHARE_JOBS_MAX, 2000, .level = 6 },
+	  1, KBR_SHARE_JOBS_MAX, 2000 },
 	/* The default ``share.record.lock.duration.ms`` for share groups. */
 	{ "group.share.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.value),
-	  1, KBR_HOUR_MS, 30000, .level = 6 },
+	  1, KBR_HOUR_MS, 30000 },
 	/* The default ``share.session.timeout.ms`` for share groups. */
 	{ "group.share.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.value),
-	  1, INT_MAX, 45000, .level = 6 },
+	  1, INT_MAX, 45000 },
 	/*
 	 * The maximum rate at which this broker sends records to out-of-sync followers, in total
 	 * for all of them. In-sync followers are never throttled.
@@ -682,13 +675,12 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * The number of connections over which a follower replicates the partitions of one leader.
 	 * Each connection can use its own CPU. With 0, it is the number of CPUs divided by the
-	 * number of other brokers, but at least 1 and at most 4. Only one connection is used for a
-	 * leader that is older than version 0.4.0.
+	 * number of other brokers, but at least 1 and at most 4.
 	 * Unit: connections
 	 * Kafka: 1.
 	 */
 	{ "num.replica.fetchers", NULL, KBR_CONFIG_U32, BROKER(replica_fetchers),
-	  0, KBR_FETCH_LINKS_MAX, 0, .level = 7 },
+	  0, KBR_FETCH_LINKS_MAX, 0 },
 	/* The maximum size of the metadata that a consumer can store with a committed offset. */
 	{ "offset.metadata.max.bytes", NULL, KBR_CONFIG_U32, BROKER(offset_metadata_max),
 	  0, S16_MAX, 4096 },
@@ -731,7 +723,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such config, and needs a plug-in.
 	 */
 	{ "remote.log.storage.location", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 9 },
+	  .words = { "" }, .local = true },
 	/*
 	 * The token that entitles this broker or cluster to change the remote storage. It is set by
 	 * ``kbroker tier own``; do not set it yourself.
@@ -739,13 +731,13 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "remote.log.storage.owner", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 9 },
+	  .words = { "" }, .local = true },
 	/*
 	 * Has no effect, since a broker has one directory. ``kafka-reassign-partitions`` sets it.
 	 * Unit: bytes per second
 	 */
 	{ "replica.alter.log.dirs.io.max.bytes.per.second", NULL, KBR_CONFIG_S64,
-	  BROKER(log_dirs_rate), 0, S64_MAX, S64_MAX, .level = 8 },
+	  BROKER(log_dirs_rate), 0, S64_MAX, S64_MAX },
 	/*
 	 * The maximum time that a follower waits before it retries a fetch after an error. The
 	 * backoff starts at 20 ms, and doubles with each further error.
@@ -801,21 +793,21 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Unit: seconds
 	 */
 	{ "sasl.oauthbearer.clock.skew.seconds", NULL, KBR_CONFIG_U32,
-	  BROKER(tokens.skew_seconds), 0, INT_MAX, 30, .local = true, .level = 8 },
+	  BROKER(tokens.skew_seconds), 0, INT_MAX, 30, .local = true },
 	/*
 	 * The accepted audiences. A token's ``aud`` claim must contain one of them. Required for
 	 * OAUTHBEARER.
 	 * Values: a comma-separated list of names
 	 */
 	{ "sasl.oauthbearer.expected.audience", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 8 },
+	  .words = { "" }, .local = true },
 	/*
 	 * The accepted issuer. A token's ``iss`` claim must match it exactly. Required for
 	 * OAUTHBEARER.
 	 * Values: a string
 	 */
 	{ "sasl.oauthbearer.expected.issuer", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 8 },
+	  .words = { "" }, .local = true },
 	/*
 	 * The CAs that are trusted to issue the certificate of the identity provider's JWKS
 	 * endpoint. If it is empty, the system's CAs are used.
@@ -823,19 +815,19 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "sasl.oauthbearer.jwks.endpoint.ca.file", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 8 },
+	  .words = { "" }, .local = true },
 	/* The interval at which ``kbroker-tokend`` refreshes the identity provider's keys. */
 	{ "sasl.oauthbearer.jwks.endpoint.refresh.ms", NULL, KBR_CONFIG_S64,
-	  BROKER(tokens.refresh_ms), 1, S64_MAX, KBR_HOUR_MS, .local = true, .level = 8 },
+	  BROKER(tokens.refresh_ms), 1, S64_MAX, KBR_HOUR_MS, .local = true },
 	/* The maximum wait between attempts to fetch the identity provider's keys. */
 	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", NULL, KBR_CONFIG_S64,
-	  BROKER(tokens.backoff_max_ms), 0, INT_MAX, 10000, .local = true, .level = 8 },
+	  BROKER(tokens.backoff_max_ms), 0, INT_MAX, 10000, .local = true },
 	/*
 	 * The initial wait after a failure to fetch the identity provider's keys. It doubles with
 	 * each further failure.
 	 */
 	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", NULL, KBR_CONFIG_S64,
-	  BROKER(tokens.backoff_ms), 0, INT_MAX, 100, .local = true, .level = 8 },
+	  BROKER(tokens.backoff_ms), 0, INT_MAX, 100, .local = true },
 	/*
 	 * The URL at which the identity provider publishes the keys (JWKS) that verify its tokens.
 	 * Required for OAUTHBEARER.
@@ -843,14 +835,14 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: also accepts ``http:``.
 	 */
 	{ "sasl.oauthbearer.jwks.endpoint.url", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "" }, .local = true, .level = 8 },
+	  .words = { "" }, .local = true },
 	/*
 	 * The maximum time for which the identity provider's keys are used after they were last
 	 * fetched. During that time, logins continue to work even if the provider is down.
 	 * Kafka: has no such config.
 	 */
 	{ "sasl.oauthbearer.jwks.max.age.ms", NULL, KBR_CONFIG_S64,
-	  BROKER(tokens.max_age_ms), 1, S64_MAX, 24 * KBR_HOUR_MS, .local = true, .level = 8 },
+	  BROKER(tokens.max_age_ms), 1, S64_MAX, 24 * KBR_HOUR_MS, .local = true },
 	/*
 	 * The prefix that is inserted between ``User:`` and a token's subject to form the
 	 * principal. If it is empty, a subject gets the permissions of the user or certificate with
@@ -860,7 +852,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no prefix.
 	 */
 	{ "sasl.oauthbearer.principal.prefix", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "oauth:" }, .local = true, .level = 8 },
+	  .words = { "oauth:" }, .local = true },
 	/*
 	 * The claim that contains a token's subject. Choose a claim that users cannot change at the
 	 * identity provider.
@@ -868,7 +860,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Values: the name of a claim
 	 */
 	{ "sasl.oauthbearer.sub.claim.name", NULL, KBR_CONFIG_TEXT, 0,
-	  .words = { "sub" }, .local = true, .level = 8 },
+	  .words = { "sub" }, .local = true },
 	/* The maximum size of a request. A connection that announces a larger request is closed. */
 	{ "socket.request.max.bytes", NULL, KBR_CONFIG_U32, BROKER(request_bytes_max),
 	  1, INT_MAX, 100 << 20, .memory = 1 },
@@ -904,8 +896,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * client, to librdkafka, and to connections that the client has closed.
 	 * Kafka: has no such check.
 	 */
-	{ "transaction.strict.end.enable", NULL, KBR_CONFIG_BOOL, BROKER(txn_strict_end),
-	  .level = 9 },
+	{ "transaction.strict.end.enable", NULL, KBR_CONFIG_BOOL, BROKER(txn_strict_end) },
 	/*
 	 * The time after which an unused transactional id expires. Its producer then gets a new
 	 * producer id.
@@ -1189,35 +1180,19 @@ int kbr_broker_config_check_memory(const char *name, const char *text, struct kb
 			  name, (long long)most);
 }
 
-/* The cluster level from which all brokers accept @text for @def */
-static u32 kbr_config_level(const struct kbr_config_def *def, const char *text)
-{
-	if (def->type == KBR_CONFIG_THROTTLED &&
-	    kbr_throttled_parse(text, strlen(text), NULL) > KBR_THROTTLED_MAX)
-		return KBR_THROTTLED_LEVEL;
-	if (!strcmp(def->name, "remote.storage.enable") && strcmp(text, "false"))
-		return KBR_TIER_LEVEL;
-	return def->type == KBR_CONFIG_POLICY && !*text ? KBR_NO_POLICY_LEVEL : def->level;
-}
-
-int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why)
+u32 kbr_config_level(const struct kbr_config_set *set)
 {
 	const struct kbr_config_def *def;
-	unsigned int i;
+	u32 level = 0, i;
 	bool of_topics;
 
 	for (i = 0; i < set->count; i++) {
-		const struct kbr_config_entry *entry = &set->entries[i];
-
-		def = kbr_topic_config_find(entry->name) ?: kbr_broker_config_find(entry->name, &of_topics);
-		if (!def)
-			continue;
-		if (level < kbr_config_level(def, entry->value))
-			return kbr_refuse(why, -EOPNOTSUPP, 0,
-					  "older brokers would refuse %s=%.20s: run 'kbroker cluster upgrade' once all nodes have this version",
-					  entry->name, entry->value);
+		def = kbr_topic_config_find(set->entries[i].name) ?:
+		      kbr_broker_config_find(set->entries[i].name, &of_topics);
+		if (def)
+			level = max_t(u32, level, def->level);
 	}
-	return 0;
+	return level;
 }
 
 /* Print a config. Lists and texts read back as they were set, which is @text unless it is NULL. */

@@ -17,18 +17,15 @@
 
 /* The config that names the groups for which a topic's retention waits */
 #define KBR_HOLD_GROUPS		"retention.hold.groups"
-/* The config that names the topic whose rights also guard a dead-letter topic, and its level */
+/* The config that names the topic whose rights also guard a dead-letter topic */
 #define KBR_DEAD_SOURCE		"dead.letter.source"
-#define KBR_DEAD_SOURCE_LEVEL	8
 
-/* The configs that name the remote storage and a topic's folder in it, and their level */
+/* The configs that name the remote storage and a topic's folder in it */
 #define KBR_TIER_LOCATION	"remote.log.storage.location"
 #define KBR_TIER_ID		"remote.storage.id"
-#define KBR_TIER_LEVEL		9
 
-/* A longer list of throttled replicas counts as "*". Below this cluster level brokers refuse it. */
+/* A longer list of throttled replicas counts as "*". */
 #define KBR_THROTTLED_MAX	16
-#define KBR_THROTTLED_LEVEL	8
 /* First entry of the list "none", which throttles no replica */
 #define KBR_THROTTLED_NOBODY	U64_MAX
 
@@ -327,8 +324,8 @@ int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_conf
 bool kbr_broker_config_is_local(const char *name);
 /** kbr_broker_config_check_memory() - refuse (-EINVAL) a client's value @text for @name if it allows too much memory */
 int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why);
-/** kbr_config_check_level() - does cluster feature level @level support all configs in @set? 0 or -EOPNOTSUPP */
-int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why);
+/** kbr_config_level() - the cluster level that the configs in @set need; 0 if any will do */
+u32 kbr_config_level(const struct kbr_config_set *set);
 /** kbr_topic_config_known() - return 0 if topics have a config @name; otherwise -EINVAL, with the reason in @why */
 int kbr_topic_config_known(const char *name, struct kbr_refusal *why);
 int kbr_broker_config_known(const char *name, struct kbr_refusal *why);

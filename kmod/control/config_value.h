@@ -44,7 +44,7 @@ enum kbr_config_type {
  * @words: the accepted words of KBR_CONFIG_WORD and KBR_CONFIG_CHOICE
  * @local: the config controls access, so Kafka clients cannot change it
  * @memory: if the config limits kernel memory, the approximate bytes per unit of its value; otherwise 0
- * @level: cluster level from which all brokers know the config; only the oldest configs have none
+ * @level: cluster level from which all brokers know the config; 0 if they do at every level
  */
 struct kbr_config_def {
 	const char *name;

@@ -53,8 +53,8 @@ static int kbr_coord_make(struct kbr_coord *coord)
 	int err;
 
 	/*
-	 * No record expires: compaction, or a rewrite of the partition, removes dead ones. The
-	 * broker acknowledges a commit once it is on disk, even if the defaults for topics differ.
+	 * No record expires: compaction removes dead ones. The broker
+	 * acknowledges a commit once it is on disk, even if the defaults for topics differ.
 	 */
 	err = kbr_config_set_put(&params.configs, "retention.ms", "-1");
 	if (!err)
@@ -63,7 +63,7 @@ static int kbr_coord_make(struct kbr_coord *coord)
 		err = kbr_config_set_put(&params.configs, "segment.bytes", KBR_COORD_SEGMENT);
 	if (!err)
 		err = kbr_config_set_put(&params.configs, "flush.policy", "sync");
-	if (!err && coord->ops->compact)
+	if (!err)
 		err = kbr_config_set_put(&params.configs, "cleanup.policy", "compact");
 	if (!err)
 		err = kbr_hooks.create_topic(broker, &params, &op_id, &why);

@@ -64,7 +64,6 @@ struct kbr_coord_part {
 /**
  * struct kbr_coord_ops - the properties and callbacks of one kind of coordinator
  * @topic: name of the topic
- * @compact: the topic is created with cleanup.policy=compact. This needs cluster feature level 2
  * @whole: a partly loaded partition must not be used: after a read error it stays in KBR_COORD_COMING
  * @partitions: how many partitions the topic is created with
  * @record: load a record of partition @index; control batches come, too. -ENOMEM: it could not be
@@ -77,7 +76,6 @@ struct kbr_coord_part {
  */
 struct kbr_coord_ops {
 	const char *topic;
-	bool compact;
 	bool whole;
 	u32 (*partitions)(const struct kbr_broker *broker);
 	int (*record)(struct kbr_coord *coord, u32 index, const struct kbr_batch *batch,

@@ -230,10 +230,7 @@ int kbr_coord_read(struct kbr_coord *coord, u32 index,
 	return load.err;
 }
 
-/*
- * Without memory for the config, the topic grows until the next start. __consumer_offsets is not
- * created with this config, because a cluster may refuse it and earlier versions did not set it.
- */
+/* The topic's stored configs may lack the policy. Without memory, the next start sets it. */
 void kbr_coord_compact(struct kbr_topic *topic)
 {
 	struct kbr_broker *broker = topic->broker;
@@ -256,9 +253,6 @@ static int kbr_coord_load_all(struct kbr_coord *coord)
 			coord->parts[i].epoch = -1;
 		return 0;
 	}
-	/* Compaction is only still off if the topic was just created, and then this runs on the operations' queue. */
-	if (!READ_ONCE(coord->topic->config.log.compact))
-		kbr_coord_compact(coord->topic);
 	for (i = 0; i < coord->partitions; i++)
 		coord->parts[i].where = KBR_COORD_HERE;
 	return kbr_coord_load_some(coord, 0, coord->partitions);

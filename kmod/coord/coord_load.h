@@ -20,7 +20,7 @@ int kbr_coord_load_one(struct kbr_coord *coord, u32 index);
 /** kbr_coord_read() - pass each record of the loaded partition @index to @visit; 0 or an error */
 int kbr_coord_read(struct kbr_coord *coord, u32 index,
 		   void (*visit)(void *arg, const struct kbr_record *rec), void *arg);
-/** kbr_coord_compact() - enable compaction of @topic; runs on the operations' queue, or during the start */
+/** kbr_coord_compact() - enable compaction of @topic during the start */
 void kbr_coord_compact(struct kbr_topic *topic);
 /**
  * kbr_coord_close_segment() - roll @part's active segment so that it can be compacted, if the segment is larger than

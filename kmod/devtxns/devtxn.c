@@ -193,8 +193,6 @@ int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtx
 
 	if (timeout_ms > READ_ONCE(broker->config.txn_timeout_ms_max))
 		return -EINVAL;
-	if (!kbr_txns_supported(broker))
-		return -EOPNOTSUPP;
 	txn = kzalloc(sizeof(*txn), GFP_KERNEL_ACCOUNT);
 	if (!txn)
 		return -ENOMEM;

@@ -119,9 +119,9 @@ struct kbr_devtxn_member {
  * @txn: out: a reference for the descriptor, see kbr_devtxn_close()
  *
  * Context: process; sleeps, interruptible.
- * Return: 0; -EINVAL @timeout_ms is beyond transaction.max.timeout.ms; -EOPNOTSUPP not all brokers of the cluster
- * support transactions; -ENFILE too many are open, of all users or of this one; -EHOSTDOWN this broker coordinates
- * no partition; -ETIMEDOUT; -EINTR; -ENODEV; -ENOSPC and others: the coordinator cannot write.
+ * Return: 0; -EINVAL @timeout_ms is beyond transaction.max.timeout.ms; -ENFILE too many are open,
+ * of all users or of this one; -EHOSTDOWN this broker coordinates no partition; -ETIMEDOUT;
+ * -EINTR; -ENODEV; -ENOSPC and others: the coordinator cannot write.
  */
 int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtxn **txn);
 /** kbr_devtxn_close() - on the descriptor's last close, abort @txn unless it has ended; does not wait */

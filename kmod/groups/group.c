@@ -737,5 +737,5 @@ void kbr_groups_upkeep(struct kbr_broker *broker, s64 now_ms)
 		groups->checked_ms = now_ms;
 	}
 	kbr_groups_reap(groups);
-	kbr_groups_rewrite(groups);
+	kbr_groups_close_segments(groups);
 }

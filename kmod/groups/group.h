@@ -76,7 +76,7 @@ void kbr_groups_free(struct kbr_broker *broker);
  * when it is next needed.
  */
 void kbr_groups_topic_told(struct kbr_broker *broker, const char *name, int err);
-/** kbr_groups_upkeep() - expire offsets, and compact or rewrite __consumer_offsets where it is mostly outdated */
+/** kbr_groups_upkeep() - expire offsets, and let __consumer_offsets be compacted */
 void kbr_groups_upkeep(struct kbr_broker *broker, s64 now_ms);
 
 /**

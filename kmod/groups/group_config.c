@@ -125,11 +125,6 @@ void kbr_group_configs_complete(struct kbr_broker *broker)
 	mutex_unlock(&all->lock);
 }
 
-bool kbr_share_extended(const struct kbr_broker *broker)
-{
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_SHARE_EXTENDED;
-}
-
 u32 kbr_group_configs_version(const struct kbr_broker *broker)
 {
 	/* pairs with the release in kbr_broker_config_publish() */

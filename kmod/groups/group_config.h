@@ -84,8 +84,6 @@ struct kbr_group_config {
  */
 bool kbr_group_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
 			  struct kbr_group_config *config);
-/** kbr_share_extended() - is @broker standalone, or has its cluster reached KBR_CLUSTER_SHARE_EXTENDED? */
-bool kbr_share_extended(const struct kbr_broker *broker);
 /** kbr_group_configs_version() - a counter that changes whenever kbr_group_config_get() may change; lockless */
 u32 kbr_group_configs_version(const struct kbr_broker *broker);
 

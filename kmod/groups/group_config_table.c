@@ -18,13 +18,13 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * than ``consumer.session.timeout.ms``.
 	 */
 	{ "consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", KBR_CONFIG_U32,
-	  GROUP(consumer_heartbeat_ms), 1, INT_MAX, .level = 8 },
+	  GROUP(consumer_heartbeat_ms), 1, INT_MAX },
 	/*
 	 * The time after which a member with ``group.protocol=consumer`` is removed if it sends no
 	 * heartbeat. Members that use the classic protocol choose their own ``session.timeout.ms``.
 	 */
 	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", KBR_CONFIG_U32,
-	  GROUP(consumer_session_ms), 1, INT_MAX, .level = 8 },
+	  GROUP(consumer_session_ms), 1, INT_MAX },
 	/*
 	 * Whether the dead-letter topic is created automatically if it does not exist.
 	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics,
@@ -66,7 +66,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * Kafka: has no such config, and ignores the header.
 	 */
 	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, GROUP(delay_max_ms),
-	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX, .level = 7 },
+	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX },
 	/*
 	 * The maximum number of delivery attempts for a job.
 	 * Kafka: 2 to 25.
@@ -90,7 +90,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * finished. Jobs without a key are not ordered.
 	 * Kafka: has no such config.
 	 */
-	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered), .level = 7 },
+	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered) },
 	/*
 	 * The maximum number of jobs in a partition that are held by workers or are waiting to be
 	 * written to the dead-letter topic.
@@ -106,13 +106,13 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "share.partition.max.waiting", NULL, KBR_CONFIG_U32, GROUP(waiting_max),
-	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX, .level = 7 },
+	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX },
 	/*
 	 * Whether the delivery of jobs is paused. Workers can still finish the jobs that they hold.
 	 * Changing it requires permission to alter the cluster.
 	 * Kafka: has no such config.
 	 */
-	{ "share.paused", NULL, KBR_CONFIG_BOOL, GROUP(paused), .level = 7 },
+	{ "share.paused", NULL, KBR_CONFIG_BOOL, GROUP(paused) },
 	/*
 	 * The maximum time for which a Kafka share consumer may hold a job. It does not apply to
 	 * devices.

@@ -34,11 +34,6 @@
 /* Delay before a failed append is retried, in ms */
 #define KBR_CONSUMER_RETRY_MS	1000
 
-bool kbr_consumer_supported(const struct kbr_broker *broker)
-{
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_CONSUMERS;
-}
-
 /* ---- records ---- */
 
 void kbr_consumer_mark_locked(struct kbr_group *group, struct kbr_consumer_slot *slot)

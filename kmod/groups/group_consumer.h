@@ -233,8 +233,6 @@ struct kbr_consumer_answer {
 
 typedef void (*kbr_consumer_tell)(void *ctx, const struct kbr_consumer_answer *answer);
 
-/** kbr_consumer_supported() - is the consumer group protocol available? All brokers must understand its records */
-bool kbr_consumer_supported(const struct kbr_broker *broker);
 /**
  * kbr_consumer_beat() - handle a ConsumerGroupHeartbeat request
  * @tell: called once with the response

@@ -11,7 +11,7 @@
  * group_offsets.c	committed offsets
  * group_txn.c		offsets that are committed in transactions
  * group_expiry.c	expiry of offsets, and retention of deleted topics' offsets
- * group_log.c		__consumer_offsets: loading, appending, rewriting
+ * group_log.c		__consumer_offsets: loading and appending
  * group_lead.c		which broker coordinates a group
  * group_event.c	events about groups
  * share/group.c	share groups; share/group.h lists their files
@@ -265,7 +265,6 @@ struct kbr_group_text {
  * @leader_epoch: -1 if unknown
  * @next_epoch: see group_truncation.c; 0 if unknown
  * @metadata_len: bytes of @metadata
- * @marked: a pending commit replaces this offset, so a log rewrite need not copy it
  * @metadata: the client's metadata
  */
 struct kbr_group_entry {
@@ -282,7 +281,6 @@ struct kbr_group_entry {
 	s32 leader_epoch;
 	u32 next_epoch;
 	u32 metadata_len;
-	bool marked;
 	char metadata[];
 };
 

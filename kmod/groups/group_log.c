@@ -6,17 +6,12 @@
  *
  * The topic is compacted. After enough appends, upkeep starts a new segment, so that the previous segment can be
  * compacted.
- *
- * A cluster whose level is too low for compaction rewrites the log instead. When a partition has more outdated
- * bytes than valid ones, all valid records are appended again and synced, and the log start moves past the older
- * copies. A crash in between only makes the next load longer.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
-#include <linux/srcu.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
@@ -642,153 +637,14 @@ const struct kbr_coord_ops kbr_groups_coord_ops = {
 	.forget = kbr_groups_forget,
 };
 
-/* ---- rewriting the log ---- */
-
-/* Is the record at offset @record below the new log start @to, so that it must be appended again? */
-static bool kbr_group_record_old(s64 record, s64 to)
+void kbr_groups_close_segments(struct kbr_groups *groups)
 {
-	return record >= 0 && record < to;
-}
-
-/* Mark or unmark the offsets that a pending commit will replace; a log rewrite need not append them again. */
-static void kbr_group_mark_pending(struct kbr_group *group, bool marked)
-{
-	struct kbr_group_pending *pending;
-	struct kbr_group_entry *entry;
-
-	list_for_each_entry(pending, &group->pending, node)
-		list_for_each_entry(entry, &pending->entries, list)
-			kbr_group_mark_locked(group, entry, marked);
-}
-
-/* Append copies of the group's records that lie below offset @to. */
-static int kbr_group_rewrite(struct kbr_group *group, s64 to)
-{
-	enum kbr_group_put put = KBR_GROUP_PUT_NONE;
-	LIST_HEAD(entries);
-	int err = 0;
-
-	mutex_lock(&group->lock);
-	kbr_group_settle_locked(group);
-	kbr_group_mark_pending(group, true);
-	if (!kbr_group_copy_old_locked(group, to, &entries))
-		err = -ENOMEM;
-	kbr_group_mark_pending(group, false);
-	if (kbr_group_record_old(group->record, to))
-		/* Include the members if their assignment is stored or being stored; a bare record would erase it. */
-		put = group->kind == KBR_GROUP_CLASSIC &&
-		      (group->state == KBR_GROUP_STABLE || group->storing) ?
-		      KBR_GROUP_PUT_FULL : KBR_GROUP_PUT_BARE;
-	if (!err && (!list_empty(&entries) || put != KBR_GROUP_PUT_NONE))
-		err = kbr_group_append_locked(group, &entries, put, NULL);
-	kbr_group_free_entries_locked(group, &entries);
-	mutex_unlock(&group->lock);
-	return err;
-}
-
-/* Return 0 if all of the group's records are on disk at offset @to or above, otherwise -EAGAIN. */
-static int kbr_group_rewritten(struct kbr_group *group, s64 to)
-{
-	struct kbr_group_pending *pending;
-	int err = 0;
-
-	mutex_lock(&group->lock);
-	kbr_group_settle_locked(group);
-	/* A commit that is on disk may not be below the high watermark yet. */
-	pending = list_first_entry_or_null(&group->pending, struct kbr_group_pending, node);
-	if ((pending && pending->last < to) || kbr_group_record_old(group->record, to) ||
-	    kbr_group_any_old_locked(group, to))
-		err = -EAGAIN;
-	/* KIP-848 and share group records are not copied: a cluster that has them will soon compact this log. */
-	if (group->consumer || group->share)
-		err = -EAGAIN;
-	mutex_unlock(&group->lock);
-	return err;
-}
-
-/* Call @what for each group of partition @index, and stop at the first error. */
-static int kbr_groups_for_partition(struct kbr_groups *groups, u32 index, s64 to,
-				    int (*what)(struct kbr_group *group, s64 to))
-{
-	struct kbr_str none = { .len = -1 };
-	struct kbr_group *group, *next;
-	int err = 0;
-
-	for (group = kbr_group_next_any(groups, &none); group; group = next) {
-		if (group->partition == index)
-			err = what(group, to);
-		next = err ? NULL : kbr_group_next_any(groups, &group->name);
-		kbr_group_put(group);
-		cond_resched();
-	}
-	/* Once the broker stops, the iteration finds no more groups, so it may have missed some. */
-	return err ?: kbr_groups_stopped(groups) ? -ENODEV : 0;
-}
-
-static int kbr_groups_rewrite_partition(struct kbr_groups *groups, struct kbr_partition *part)
-{
-	s64 to = kbr_log_end(&part->log);
-	s32 epoch = READ_ONCE(groups->coord.parts[part->index].epoch);
-	int err;
-
-	/* Sync first, so that all records below @to are on disk and get applied in memory. */
-	err = kbr_partition_sync(part, to, READ_ONCE(part->sync_failures));
-	if (!err)
-		err = kbr_groups_for_partition(groups, part->index, to, kbr_group_rewrite);
-	if (!err)
-		err = kbr_partition_sync(part, kbr_log_end(&part->log),
-					 READ_ONCE(part->sync_failures));
-	if (!err)
-		err = kbr_groups_for_partition(groups, part->index, to, kbr_group_rewritten);
-	/* If the leadership changed meanwhile, groups were dropped and their records were not copied. */
-	if (!err && (!kbr_coord_is_here(&groups->coord, part->index) ||
-		     READ_ONCE(groups->coord.parts[part->index].epoch) != epoch))
-		err = -EAGAIN;
-	return err ?: kbr_partition_delete_records(part, to);
-}
-
-/* Size of the partition's log, which a load would have to read */
-static u64 kbr_groups_log_bytes(struct kbr_partition *part)
-{
-	struct kbr_broker *broker = part->topic->broker;
-	struct kbr_log_lag lag = {};
-	int idx = srcu_read_lock(&broker->io);
-
-	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
-		kbr_log_get_lag(&part->log, kbr_log_start(&part->log), &lag);
-	srcu_read_unlock(&broker->io, idx);
-	return lag.bytes;
-}
-
-void kbr_groups_rewrite(struct kbr_groups *groups)
-{
-	struct kbr_partition *part;
-	struct kbr_topic *topic;
-	s64 live, bytes;
+	struct kbr_topic *topic = kbr_coord_get_topic(&groups->coord);
 	u32 i;
-	int err;
 
-	topic = kbr_coord_get_topic(&groups->coord);
 	if (!topic)
 		return;
-	for (i = 0; i < groups->coord.partitions && !kbr_groups_stopped(groups); i++) {
-		part = kbr_topic_partition(topic, i);
-		if (READ_ONCE(topic->config.log.compact)) {
-			kbr_coord_close_segment(&groups->coord, part);
-			continue;
-		}
-		/* Never rewrite a partially loaded partition: that would delete records which a restart could load. */
-		if (groups->coord.parts[i].partial || kbr_partition_state(part) != KBR_PARTITION_LEADER ||
-		    !kbr_coord_is_here(&groups->coord, i))
-			continue;
-		bytes = kbr_groups_log_bytes(part);
-		live = atomic64_read(&groups->coord.parts[i].live);
-		if (bytes - live <= max_t(s64, live, KBR_COORD_DEAD_BYTES_MIN))
-			continue;
-		err = kbr_groups_rewrite_partition(groups, part);
-		if (err && err != -EAGAIN && err != -ENODEV)
-			pr_warn_ratelimited("%s: failed to rewrite %s-%u (%d); trying again\n",
-					    groups->broker->name, KBR_OFFSETS_TOPIC, i, err);
-	}
+	for (i = 0; i < groups->coord.partitions && !kbr_groups_stopped(groups); i++)
+		kbr_coord_close_segment(&groups->coord, kbr_topic_partition(topic, i));
 	kbr_topic_put(topic);
 }

@@ -48,7 +48,7 @@ int kbr_group_batch_put_slot(struct kbr_group_batch *batch, const struct kbr_gro
 			     struct kbr_consumer_slot *slot, bool tombstone);
 /** kbr_group_log_part() - the group's partition of __consumer_offsets; valid while @groups->topic is */
 struct kbr_partition *kbr_group_log_part(const struct kbr_group *group);
-/** kbr_groups_rewrite() - compact or rewrite the partitions that have more outdated bytes than live ones */
-void kbr_groups_rewrite(struct kbr_groups *groups);
+/** kbr_groups_close_segments() - let compaction reach the partitions that are mostly outdated */
+void kbr_groups_close_segments(struct kbr_groups *groups);
 
 #endif /* _KBR_GROUPS_GROUP_LOG_H */

@@ -185,7 +185,6 @@ struct kbr_group_entry *kbr_group_entry_new(struct kbr_group *group,
 	entry->expire_ms = offset->expire_ms;
 	entry->record = -1;
 	entry->record_bytes = 0;
-	entry->marked = false;
 	entry->metadata_len = len;
 	if (len)
 		memcpy(entry->metadata, offset->metadata.at, len);
@@ -792,40 +791,3 @@ bool kbr_group_delete_again(struct kbr_group_wait *wait, s16 *code)
 }
 
 /* ---- rewriting the log ---- */
-
-void kbr_group_mark_locked(struct kbr_group *group, const struct kbr_group_entry *entry,
-			   bool marked)
-{
-	struct kbr_str topic = kbr_group_entry_topic(entry);
-	struct kbr_group_entry *old = kbr_group_entry_find(group, &topic, entry->partition);
-
-	if (old)
-		old->marked = marked;
-}
-
-bool kbr_group_copy_old_locked(struct kbr_group *group, s64 to, struct list_head *entries)
-{
-	struct kbr_group_entry *copy, *entry = NULL;
-	struct kbr_group_offset offset;
-
-	while ((entry = kbr_group_entry_walk(group, entry))) {
-		if (entry->marked || entry->record >= to)
-			continue;
-		kbr_group_entry_tell(entry, &offset);
-		copy = kbr_group_entry_new(group, &offset, true);
-		if (IS_ERR(copy))
-			return false;
-		list_add_tail(&copy->list, entries);
-	}
-	return true;
-}
-
-bool kbr_group_any_old_locked(struct kbr_group *group, s64 to)
-{
-	struct kbr_group_entry *entry = NULL;
-
-	while ((entry = kbr_group_entry_walk(group, entry)))
-		if (entry->record < to)
-			return true;
-	return false;
-}

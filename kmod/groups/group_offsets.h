@@ -70,13 +70,6 @@ struct kbr_group_entry *kbr_group_entry_new(struct kbr_group *group,
 					    const struct kbr_group_offset *offset, bool always);
 /** kbr_group_free_entries_locked() - free a list of entries that were not appended */
 void kbr_group_free_entries_locked(struct kbr_group *group, struct list_head *entries);
-/** kbr_group_mark_locked() - set or clear kbr_group_entry.marked on the offset that the pending @entry will replace */
-void kbr_group_mark_locked(struct kbr_group *group, const struct kbr_group_entry *entry,
-			   bool marked);
-/** kbr_group_copy_old_locked() - copy offsets logged below @to and not being replaced to @entries; false on -ENOMEM */
-bool kbr_group_copy_old_locked(struct kbr_group *group, s64 to, struct list_head *entries);
-/** kbr_group_any_old_locked() - is any committed offset stored below log offset @to in __consumer_offsets? */
-bool kbr_group_any_old_locked(struct kbr_group *group, s64 to);
 /** kbr_group_forget_offsets_locked() - free all offsets, pending appends and transactions of the group */
 void kbr_group_forget_offsets_locked(struct kbr_group *group);
 

@@ -25,8 +25,7 @@ u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *pa
 	s32 epoch;
 
 	/* A mirror fetches the same records again. */
-	if (READ_ONCE(part->topic->config.mirror) ||
-	    (part->replicas && kbr_cluster_level(part->topic->broker) < KBR_CLUSTER_LOSSES))
+	if (READ_ONCE(part->topic->config.mirror))
 		return 0;
 	epoch = kbr_replica_read_epoch(part, offset);
 	/* The present epoch may be outdated here, but that only makes a hold keep more. */
@@ -82,7 +81,7 @@ bool kbr_group_unsettled_locked(struct kbr_group *group, const struct kbr_str *n
 	struct kbr_topic *topic = entry ? kbr_topic_lookup(broker, entry->topic->text) : NULL;
 	struct kbr_partition *part = topic ? kbr_topic_partition(topic, partition) : NULL;
 	bool waits = part && kbr_group_rescue_epoch(group, entry, part) &&
-		     kbr_cluster_level(broker) >= KBR_CLUSTER_LOSSES && !kbr_replica_leads(part) &&
+		     !kbr_replica_leads(part) &&
 		     kbr_group_rescued_end(group, entry, part) == S64_MAX;
 
 	kbr_topic_put(topic);

@@ -12,9 +12,7 @@ static bool kbr_link_put_call(struct kbr_link *link)
 
 	if (link->call)
 		return false;
-	while ((call = kbr_call_next(broker, link->peer, link->ops == &kbr_slow_call_ops)) &&
-	       call->key < KBR_API_PRIVATE && !kbr_link_speaks(link, call->key, call->version))
-		kbr_call_end(broker, call, -EPROTONOSUPPORT, NULL, 0);
+	call = kbr_call_next(broker, link->peer, link->ops == &kbr_slow_call_ops);
 	if (!call)
 		return false;
 	link->call = call;
@@ -65,7 +63,6 @@ static bool kbr_link_slow_calls_wait(struct kbr_broker *broker, s32 peer)
 
 const struct kbr_link_ops kbr_call_ops = {
 	.what = "sending requests to",
-	.versions = true,
 	.waits = kbr_link_calls_wait,
 	.put = kbr_link_put_call,
 	.take = kbr_link_take_call,

@@ -38,8 +38,6 @@
 
 /* Fetches in flight per link: the first waits for records, and a second can report the follower's fsync meanwhile */
 #define KBR_LINK_FETCHES_MAX	KBR_REPLICA_FETCHES_MAX
-/* A link records the peer's supported versions for API keys below this number */
-#define KBR_LINK_KEYS		48
 /* Size limit for a response before the peer has authenticated, bytes */
 #define KBR_LINK_GREETING_MAX	4096
 
@@ -126,7 +124,6 @@ struct kbr_link;
 /**
  * struct kbr_link_ops - the callbacks that define a kind of link
  * @what: the link's activity, for the kernel log: "<broker>: <what> broker <id>"
- * @versions: send ApiVersions after connecting, for kbr_link_speaks()
  * @steady: responses never stop, so the receive buffer can be kept until a later one frees it
  * @waits: are requests pending for @peer? Only then is a broken connection reopened; an idle one stays open.
  * @wanted: used instead of @waits: should a connection be opened, or kept open?
@@ -140,7 +137,6 @@ struct kbr_link;
  */
 struct kbr_link_ops {
 	const char *what;
-	bool versions;
 	bool steady;
 	bool (*waits)(struct kbr_broker *broker, s32 peer);
 	bool (*wanted)(struct kbr_link *link);
@@ -157,7 +153,6 @@ enum kbr_link_state {
 	KBR_LINK_HANDSHAKE,	/* SaslHandshake sent */
 	KBR_LINK_HELLO,		/* SaslAuthenticate with the client's hello sent */
 	KBR_LINK_PROVING,	/* SaslAuthenticate with the client's MAC sent */
-	KBR_LINK_ASKING,	/* authenticated; waiting for the ApiVersions response */
 	KBR_LINK_READY,
 };
 
@@ -221,7 +216,6 @@ struct kbr_spread {
  * @state: enum kbr_link_state
  * @proof: the ids, epochs and nonces that both sides exchanged for authentication
  * @epoch: this broker's epoch, with which the connection authenticated
- * @newest: newest version that the peer serves, by API key
  * @out: requests that are being sent
  * @sent: bytes of @out that were sent
  * @correlation: correlation id of the last request
@@ -282,7 +276,6 @@ struct kbr_link {
 	enum kbr_link_state state;
 	struct kbr_proof proof;
 	s64 epoch;
-	s16 newest[KBR_LINK_KEYS];
 	struct kbr_wire_writer out;
 	size_t sent;
 	s32 correlation;
@@ -397,7 +390,5 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len);
 /** kbr_link_begin_request() - append a request header; pass the returned position to kbr_link_end_request() */
 size_t kbr_link_begin_request(struct kbr_link *link, s16 key, s16 version);
 void kbr_link_end_request(struct kbr_link *link, size_t at);
-/** kbr_link_speaks() - true if the peer serves @version of API @key; needs kbr_link_ops.versions */
-bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version);
 
 #endif /* _KBR_LINKS_FETCHER_H */

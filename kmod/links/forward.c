@@ -7,17 +7,10 @@
 #include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
-/* Version 9 is the first with tagged fields, which carry the topic id. Older brokers serve only version 8. */
+/* Version 9 is the first with tagged fields, which carry the topic id. */
 #define KBR_PRODUCE_VERSION	9
-#define KBR_PRODUCE_VERSION_OLD	8
 /* A send buffer that has grown beyond this size is freed once it is empty, bytes */
 #define KBR_FORWARD_OUT_KEEP	(2u << 20)
-
-static s16 kbr_link_produce_version(const struct kbr_link *link)
-{
-	return kbr_link_speaks(link, KBR_API_PRODUCE, KBR_PRODUCE_VERSION) ?
-	       KBR_PRODUCE_VERSION : KBR_PRODUCE_VERSION_OLD;
-}
 
 static bool kbr_link_put_produce(struct kbr_link *link)
 {
@@ -34,7 +27,7 @@ static bool kbr_link_put_produce(struct kbr_link *link)
 	sent = kbr_forward_next(link->fetcher->broker, &link->route);
 	if (!sent)
 		return false;
-	at = kbr_link_begin_request(link, KBR_API_PRODUCE, kbr_link_produce_version(link));
+	at = kbr_link_begin_request(link, KBR_API_PRODUCE, KBR_PRODUCE_VERSION);
 	kbr_put_string(w, sent->txn_id);
 	kbr_put_s16(w, KBR_ACKS_ALL);
 	kbr_put_s32(w, sent->timeout_ms);
@@ -45,10 +38,8 @@ static bool kbr_link_put_produce(struct kbr_link *link)
 	kbr_put_bytes_length(w, (s32)sent->size);
 	kbr_put_raw(w, sent->header, sizeof(sent->header));
 	kbr_put_raw(w, sent->records, sent->size - sizeof(sent->header));
-	if (w->flexible) {
-		kbr_put_uvarint(w, 1);
-		kbr_put_identity(w, sent->topic->id, -1);
-	}
+	kbr_put_uvarint(w, 1);
+	kbr_put_identity(w, sent->topic->id, -1);
 	kbr_put_tags(w);
 	kbr_put_tags(w);
 	kbr_link_end_request(link, at);
@@ -88,16 +79,15 @@ static int kbr_link_take_produce(struct kbr_link *link, void *buf, size_t len)
 {
 	s32 oldest = link->correlation - (s32)link->in_flight + 1;
 	const struct kbr_api *api = kbr_api_find(KBR_API_PRODUCE);
-	s16 version = kbr_link_produce_version(link);
 	struct kbr_link_produced produced;
 	struct kbr_wire_reader r;
 	s32 correlation;
 
-	kbr_wire_reader_init(&r, buf, len, version >= api->flexible);
+	kbr_wire_reader_init(&r, buf, len, true);
 	correlation = kbr_get_s32(&r);
 	kbr_get_tags(&r);
 	if (r.bad || !link->in_flight || correlation != oldest ||
-	    kbr_message_check(&r, api->response, version) ||
+	    kbr_message_check(&r, api->response, KBR_PRODUCE_VERSION) ||
 	    !kbr_link_get_produced(&r, &produced))
 		return -EPROTO;
 	link->in_flight--;
@@ -122,7 +112,6 @@ static void kbr_link_forward_closed(struct kbr_link *link)
 
 const struct kbr_link_ops kbr_forward_ops = {
 	.what = "forwarding device writes to",
-	.versions = true,
 	.waits = kbr_forward_waits,
 	.put = kbr_link_put_produce,
 	.take = kbr_link_take_produce,

@@ -38,12 +38,6 @@ void kbr_link_end_request(struct kbr_link *link, size_t at)
 	link->in_flight++;
 }
 
-bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version)
-{
-	/* Version 0 always passes: callers know from the cluster's feature level whether the peer has the API. */
-	return !version || (key < KBR_LINK_KEYS && link->newest[key] >= version);
-}
-
 static int kbr_link_say(struct kbr_link *link, const void *bytes, size_t len)
 {
 	size_t at = kbr_link_begin_request(link, KBR_API_SASL_AUTHENTICATE,
@@ -109,35 +103,7 @@ static int kbr_link_prove(struct kbr_link *link, const struct kbr_str *bytes)
 	if (err)
 		return err;
 	link->state = KBR_LINK_PROVING;
-	err = kbr_link_say(link, mac, sizeof(mac));
-	if (!err && link->ops->versions) {
-		/* Pipeline ApiVersions behind the MAC, which saves a round trip. */
-		size_t at = kbr_link_begin_request(link, KBR_API_API_VERSIONS, 0);
-
-		kbr_link_end_request(link, at);
-		err = link->out.err;
-	}
-	return err;
-}
-
-static int kbr_link_take_versions(struct kbr_link *link, struct kbr_wire_reader *r)
-{
-	s32 count;
-	s16 key;
-
-	if (kbr_message_check(r, kbr_api_find(KBR_API_API_VERSIONS)->response, 0) || kbr_get_s16(r))
-		return -EPROTO;
-	memset(link->newest, 0, sizeof(link->newest));
-	for (count = kbr_get_count(r); count > 0; count--) {
-		key = kbr_get_s16(r);
-		kbr_get_s16(r);		/* oldest version */
-		if (key >= 0 && key < KBR_LINK_KEYS)
-			link->newest[key] = kbr_get_s16(r);
-		else
-			kbr_get_s16(r);
-	}
-	link->state = KBR_LINK_READY;
-	return 0;
+	return kbr_link_say(link, mac, sizeof(mac));
 }
 
 int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
@@ -151,8 +117,6 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
 		return -EPROTO;
 	if (link->state == KBR_LINK_HANDSHAKE)
 		return kbr_link_say_hello(link, &r);
-	if (link->state == KBR_LINK_ASKING)
-		return kbr_link_take_versions(link, &r);
 	code = kbr_get_s16(&r);
 	kbr_get_nullable_string(&r);
 	bytes = kbr_get_bytes(&r);
@@ -162,10 +126,11 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
 		return -EPROTO;
 	if (link->state == KBR_LINK_HELLO)
 		return kbr_link_prove(link, &bytes);
-	if (bytes.len >= (int)sizeof(__be64))
-		kbr_expiry_hear(link->fetcher->broker, get_unaligned_be64(bytes.at));
-	/* The next byte is the number of fetch connections that the peer accepts. An older peer omits it: use 1. */
-	link->allowed = bytes.len > (int)sizeof(__be64) ? bytes.at[sizeof(__be64)] : 1;
-	link->state = link->ops->versions ? KBR_LINK_ASKING : KBR_LINK_READY;
+	/* The peer sends its clock, and the number of fetch connections that it accepts. */
+	if (bytes.len <= (int)sizeof(__be64))
+		return -EPROTO;
+	kbr_expiry_hear(link->fetcher->broker, get_unaligned_be64(bytes.at));
+	link->allowed = bytes.at[sizeof(__be64)];
+	link->state = KBR_LINK_READY;
 	return 0;
 }

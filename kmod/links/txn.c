@@ -17,16 +17,14 @@ static bool kbr_link_put_txn(struct kbr_link *link)
 {
 	struct kbr_broker *broker = link->fetcher->broker;
 	s16 key = kbr_link_txn_key(link);
-	s16 version = KBR_TXN_QUESTIONS_VERSION;
+	s16 version = key == KBR_API_WRITE_TXN_MARKERS ? KBR_TXN_MARKERS_VERSION :
+							 KBR_TXN_QUESTIONS_VERSION;
 	size_t at;
 
 	if (!list_empty(&link->msgs) || !kbr_txn_outbox_waits(broker, link->peer, key))
 		return false;
-	if (key == KBR_API_WRITE_TXN_MARKERS)
-		version = kbr_link_speaks(link, key, KBR_TXN_MARKERS_VERSION) ?
-			  KBR_TXN_MARKERS_VERSION : KBR_TXN_MARKERS_VERSION_OLD;
 	at = kbr_link_begin_request(link, key, version);
-	kbr_txn_outbox_take(broker, link->peer, key, version, &link->out, &link->msgs);
+	kbr_txn_outbox_take(broker, link->peer, key, &link->out, &link->msgs);
 	kbr_link_end_request(link, at);
 	return true;
 }
@@ -65,7 +63,6 @@ static bool kbr_link_questions_wait(struct kbr_broker *broker, s32 peer)
 
 const struct kbr_link_ops kbr_txn_marker_ops = {
 	.what = "ending transactions on",
-	.versions = true,
 	.waits = kbr_link_markers_wait,
 	.put = kbr_link_put_txn,
 	.take = kbr_link_take_txn,

@@ -44,7 +44,6 @@ struct kbr_meta {
 	s32 version;
 	s32 node_id;
 	u32 journal;	/* 0 if it is missing */
-	s32 level;
 	const char *cluster_id;
 	const char *directory_id;
 	bool for_kafka;
@@ -79,8 +78,6 @@ static int kbr_meta_line(struct kbr_meta *meta, char *line)
 		meta->journal = 0;
 	if (!strcmp(key, "cluster.id"))
 		meta->cluster_id = value;
-	if (!strcmp(key, "cluster.level") && kstrtos32(value, 10, &meta->level))
-		meta->level = -1;
 	if (!strcmp(key, "directory.id"))
 		meta->directory_id = value;
 	if (!strcmp(key, KBR_META_FOR_KAFKA))
@@ -93,7 +90,7 @@ static int kbr_meta_parse(struct kbr_meta *meta, char *text)
 	char *line;
 	int err;
 
-	*meta = (struct kbr_meta) { .version = -1, .node_id = -1, .level = -1 };
+	*meta = (struct kbr_meta) { .version = -1, .node_id = -1 };
 	while ((line = strsep(&text, "\n"))) {
 		err = kbr_meta_line(meta, line);
 		if (err)
@@ -103,8 +100,7 @@ static int kbr_meta_parse(struct kbr_meta *meta, char *text)
 }
 
 /* Write meta.properties. @cluster is NULL for a standalone broker. */
-static int kbr_meta_write(struct kbr_broker *broker, s32 version, u32 journal, const u8 *cluster,
-			  s64 level)
+static int kbr_meta_write(struct kbr_broker *broker, s32 version, u32 journal, const u8 *cluster)
 {
 	char id[KBR_UUID_TEXT_LEN + 1], text[160];
 	size_t len;
@@ -116,8 +112,10 @@ static int kbr_meta_write(struct kbr_broker *broker, s32 version, u32 journal, c
 		kbr_uuid_print(cluster, id);
 	len += scnprintf(text + len, sizeof(text) - len, "%s=%s\n",
 			 cluster ? "cluster.id" : KBR_META_FOR_KAFKA, id);
-	if (level >= 0)
-		len += scnprintf(text + len, sizeof(text) - len, "cluster.level=%lld\n", level);
+	/* The module does not read this line. Version 0.7.0 does, if the node returns to it. */
+	if (cluster)
+		len += scnprintf(text + len, sizeof(text) - len, "cluster.level=%d\n",
+				 KBR_CLUSTER_LEVEL_MIN);
 	if (journal)
 		len += scnprintf(text + len, sizeof(text) - len, "journal.id=%08x\n", journal);
 	return kbr_checkpoint_replace(broker->dir, KBR_META_PROPERTIES, text, len);
@@ -133,11 +131,9 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 	char *text = NULL;
 	size_t len;
 	u8 id[16];
-	s64 level;
 	int err;
 
 	mutex_lock(&broker->checkpoint_lock);
-	level = kbr_cluster_known_level(broker);
 	cluster = cluster ?: kbr_cluster_id(broker, id) ? id : NULL;
 	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text, &len);
 	if (!err) {
@@ -153,11 +149,10 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 		version = max(broker->meta_version, KBR_META_VERSION);
 		journal = broker->meta_journal;
 	}
-	err = err ?: kbr_meta_write(broker, version, journal, cluster, level);
+	err = err ?: kbr_meta_write(broker, version, journal, cluster);
 	if (!err) {
 		broker->meta_version = version;
 		broker->meta_journal = journal;
-		WRITE_ONCE(broker->meta_level, level);
 	}
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
@@ -166,12 +161,6 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 int kbr_broker_dir_rewrite(struct kbr_broker *broker)
 {
 	return kbr_meta_update(broker, 0, 0, NULL);
-}
-
-void kbr_broker_dir_store_level(struct kbr_broker *broker)
-{
-	if (kbr_cluster_known_level(broker) != READ_ONCE(broker->meta_level))
-		kbr_broker_dir_rewrite(broker);
 }
 
 int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists, u32 id)
@@ -297,7 +286,6 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
 	kbr_broker_dir_set_id(broker, id);
 	if (!meta->cluster_id)
 		return 0;
-	broker->meta_level = max(meta->level, -1);
 	return kbr_cluster_create(broker, cluster);
 }
 

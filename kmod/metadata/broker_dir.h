@@ -28,8 +28,6 @@ int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *w
 bool kbr_broker_dir_has_partitions(struct kbr_broker *broker);
 /** kbr_broker_dir_rewrite() - write meta.properties again */
 int kbr_broker_dir_rewrite(struct kbr_broker *broker);
-/** kbr_broker_dir_store_level() - store a changed cluster level; the next call retries an error */
-void kbr_broker_dir_store_level(struct kbr_broker *broker);
 /** kbr_broker_dir_join() - record durably that the directory belongs to cluster @id */
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
 /**

@@ -160,7 +160,8 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 		change->metadata_offset = kbr_nl_get_u64(attrs[KBROKER_A_CLUSTER_METADATA_OFFSET]);
 	if (attrs[KBROKER_A_CLUSTER_RACK])
 		change->rack = nla_data(attrs[KBROKER_A_CLUSTER_RACK]);
-	if (attrs[KBROKER_A_CLUSTER_AGREED_LEVEL])
+	change->has_level = attrs[KBROKER_A_CLUSTER_AGREED_LEVEL];
+	if (change->has_level)
 		change->level = kbr_nl_get_u32(attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
 	change->partial = epoch && attrs[KBROKER_A_CLUSTER_PARTIAL];
 	change->has_tls = attrs[KBROKER_A_CLUSTER_TLS];
@@ -175,7 +176,7 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 		change->withdrawn = nla_get_u8(attrs[KBROKER_A_CLUSTER_WITHDRAWN]);
 	if (!change->has_id && !secret && !epoch && !change->has_fenced && !change->has_withdrawn &&
 	    !change->has_controller && !change->has_metadata_offset && !change->rack &&
-	    !change->level && !change->has_tls && !change->has_lacks_topics)
+	    !change->has_level && !change->has_tls && !change->has_lacks_topics)
 		return kbr_nl_refuse(info->extack, NULL, -EINVAL,
 				     "the request changes nothing: give an attribute to set");
 	return 0;

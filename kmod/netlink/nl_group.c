@@ -507,9 +507,7 @@ static int kbr_nl_queue_start(struct netlink_callback *cb)
 	if (err)
 		return err;
 	dump->view->jobs = kbr_nl_dump_cmd(cb) == KBROKER_CMD_JOB_GET;
-	/* Send no request below the cluster level of share groups: an older broker would close the connection. */
-	dump->view->done = !dump->broker || (kbr_cluster_is_informed(dump->broker) &&
-					     !kbr_share_groups_enabled(dump->broker));
+	dump->view->done = !dump->broker;
 	return 0;
 }
 
@@ -632,9 +630,6 @@ static int kbr_nl_backlog_start(struct netlink_callback *cb)
 	if (!dump->view->start.one || dump->one_partition < 0) {
 		dump->error = -EINVAL;
 		dump->why = "the request needs a group, a topic and a partition";
-	} else if (!kbr_share_extended(dump->broker)) {
-		dump->error = -EOPNOTSUPP;
-		dump->why = "the cluster's level is too low for that; see 'kbroker cluster upgrade'";
 	}
 	return 0;
 }

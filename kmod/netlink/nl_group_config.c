@@ -55,10 +55,10 @@ static int kbr_nl_group_config_resolve(const struct kbr_nl_group_config *group, 
 	return err;
 }
 
-/* Refuse while the entries are still arriving, unless the cluster level is too low to have any. */
+/* Refuse while the entries are still arriving. */
 static int kbr_nl_group_config_check(struct kbr_broker *broker, struct netlink_ext_ack *extack)
 {
-	if (kbr_entries_known(broker) || kbr_entries_check_level(broker, NULL))
+	if (kbr_entries_known(broker))
 		return 0;
 	NL_SET_ERR_MSG(extack, "the broker is still getting the configs of groups from the controller; try again");
 	return -EAGAIN;

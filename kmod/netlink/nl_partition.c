@@ -205,8 +205,7 @@ static int kbr_nl_partition_fill_one(struct sk_buff *skb, void *obj)
 	void *history;
 	size_t len;
 
-	if (err || !READ_ONCE(part->topic->config.log.tiered) ||
-	    !kbr_partition_keeps_history(part) || !kbr_partition_opened(part))
+	if (err || !READ_ONCE(part->topic->config.log.tiered) || !kbr_partition_opened(part))
 		return err;
 	err = kbr_partition_history(part, &history, &len);
 	if (err)

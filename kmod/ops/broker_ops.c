@@ -544,7 +544,7 @@ static noinline_for_stack void kbr_broker_reconfigure_topics(struct kbr_broker *
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic))
 		/* A topic's own configs were valid, and their validity does not depend on the defaults. */
-		if (!kbr_topic_config_apply(&effective, config, &topic->config_set, NULL))
+		if (!kbr_topic_configure(&effective, topic->name, config, &topic->config_set, NULL))
 			kbr_topic_config_publish(&topic->config, &effective);
 }
 
@@ -637,16 +637,10 @@ static int kbr_broker_check_configs(struct kbr_broker *broker,
 	if (err)
 		return err;
 	kbr_broker_sets_free(&merged);
-	if (!change->decided)
-		err = kbr_broker_config_check_together(&config, why);
-	if (!err && !change->decided && kbr_cluster_is_member(broker) &&
-	    kbr_config_check_level(&change->default_set, kbr_cluster_level(broker), why))
-		err = kbr_cluster_check_informed(broker, why) ?: -EOPNOTSUPP;
-	if (err)
-		return err;
-	/* If the cluster level is too low to store ACLs, enabling the authorizer would refuse everything. */
-	return config.acl_enabled && !READ_ONCE(broker->config.acl_enabled) ?
-	       kbr_entries_check_level(broker, why) : 0;
+	if (change->decided)
+		return 0;
+	return kbr_broker_config_check_together(&config, why) ?:
+	       kbr_cluster_check_level(broker, kbr_config_level(&change->default_set), why);
 }
 
 /* Ask the controller to change the cluster-wide defaults. It then sends them to all brokers, including this one. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Joins a broker to a cluster, and applies the controller's updates of the broker's own membership state. */
 #include <linux/slab.h>
-#include <linux/srcu.h>
 #include <linux/string.h>
 
 #include "auth/acl.h"
@@ -66,21 +65,6 @@ static int kbr_cluster_check_id(struct kbr_broker *broker, const struct kbr_clus
 			  broker->name, text);
 }
 
-/* Apply @change, and store a new level before any later operation runs. */
-static int kbr_cluster_update(struct kbr_broker *broker, const struct kbr_cluster_change *change,
-			      struct kbr_refusal *why)
-{
-	s64 level = kbr_cluster_known_level(broker);
-	int err = kbr_cluster_apply(broker, change, why);
-	/* A stop cancels the work after the last I/O section. */
-	int idx = srcu_read_lock(&broker->io);
-
-	if (kbr_cluster_known_level(broker) != level && !READ_ONCE(broker->dead))
-		queue_work(broker->ops_wq, &broker->own_files);
-	srcu_read_unlock(&broker->io, idx);
-	return err;
-}
-
 static int kbr_cluster_join_run(struct kbr_task *task)
 {
 	struct kbr_cluster_change *change = &container_of(task, struct kbr_join_task, task)->change;
@@ -105,7 +89,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 		kbr_metadata_copy_broker(broker, &own);
 		kbr_event_raise(broker->knet, &event);
 	}
-	return err ?: kbr_cluster_update(broker, change, why);
+	return err ?: kbr_cluster_apply(broker, change, why);
 }
 
 static int kbr_cluster_join(struct kbr_broker *broker, const struct kbr_cluster_change *change,
@@ -151,6 +135,11 @@ static int kbr_cluster_check_change(const struct kbr_cluster_change *change,
 	if (change->has_controller && change->controller < -1)
 		return kbr_refuse(why, -EINVAL, KBROKER_A_CLUSTER_CONTROLLER,
 				  "the controller must be a node id, or -1 if it is unknown");
+	/* A daemon leaves the level out of a partial change only if it is below 2. */
+	if ((change->has_level || change->partial) && change->level < KBR_CLUSTER_LEVEL_MIN)
+		return kbr_refuse(why, -EOPNOTSUPP, KBROKER_A_CLUSTER_AGREED_LEVEL,
+				  "the cluster is below level %d: %s", KBR_CLUSTER_LEVEL_MIN,
+				  "stop all nodes, install this version on each, and start them");
 	return 0;
 }
 
@@ -174,7 +163,7 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 		return err;
 	if (!kbr_cluster_is_member(broker))
 		return kbr_cluster_join(broker, change, op_id, why);
-	err = kbr_cluster_update(broker, change, why);
+	err = kbr_cluster_apply(broker, change, why);
 	if (!err && change->has_metadata_offset)
 		kbr_readiness_check(broker);
 	return err;

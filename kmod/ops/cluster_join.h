@@ -11,7 +11,8 @@
  *
  * Context: process, may sleep.
  * Return: 0; -EINVAL invalid settings, or a wrong or missing cluster id; -ENOTEMPTY a joining broker has topics, users
- * or the like; -ESTALE an older broker epoch, or another incarnation; -ENODEV not running.
+ * or the like; -ESTALE an older broker epoch, or another incarnation; -ENODEV not running;
+ * -EOPNOTSUPP a level below KBR_CLUSTER_LEVEL_MIN.
  */
 int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *change,
 		    u32 *op_id, struct kbr_refusal *why);

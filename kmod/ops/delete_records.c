@@ -36,9 +36,8 @@
  * ordered queue, and so the removal of a dead follower from the in-sync set.
  */
 #define KBR_DELETE_FOLLOW_MS	1000
-/* The first DeleteRecords version that can carry the topic id, and the version for older brokers */
+/* The first DeleteRecords version that can carry the topic id */
 #define KBR_DELETE_VERSION	2
-#define KBR_DELETE_VERSION_OLD	1
 
 /**
  * struct kbr_delete_task - the operation that deletes the records of one partition
@@ -221,10 +220,8 @@ static void kbr_delete_put_request(struct kbr_wire_writer *w, const struct kbr_p
 	kbr_put_count(w, 1);
 	kbr_put_s32(w, (s32)part->index);
 	kbr_put_s64(w, offset);
-	if (w->flexible) {
-		kbr_put_uvarint(w, 1);
-		kbr_put_identity(w, part->topic->id, -1);
-	}
+	kbr_put_uvarint(w, 1);
+	kbr_put_identity(w, part->topic->id, -1);
 	kbr_put_tags(w);
 	kbr_put_s32(w, KBR_DELETE_MS);
 	kbr_put_tags(w);
@@ -245,9 +242,9 @@ static s16 kbr_delete_get_code(struct kbr_wire_reader *r)
 }
 
 /* Send one request to @peer. Return: 0 with its error code in *@code, or an error of kbr_call_wait(). */
-static int kbr_delete_ask_in(s16 version, struct kbr_partition *part, s32 peer, s64 offset, s16 *code)
+static int kbr_delete_ask(struct kbr_partition *part, s32 peer, s64 offset, s16 *code)
 {
-	struct kbr_call *call = kbr_call_new(peer, KBR_API_DELETE_RECORDS, version);
+	struct kbr_call *call = kbr_call_new(peer, KBR_API_DELETE_RECORDS, KBR_DELETE_VERSION);
 	struct kbr_wire_reader r;
 	int err;
 
@@ -257,21 +254,13 @@ static int kbr_delete_ask_in(s16 version, struct kbr_partition *part, s32 peer, 
 	err = kbr_call_wait(part->topic->broker, call, KBR_DELETE_CONNECT_MS, KBR_DELETE_MS);
 	if (!err) {
 		kbr_wire_reader_init(&r, call->answer, call->len, call->body.flexible);
-		if (kbr_message_check(&r, kbr_api_find(KBR_API_DELETE_RECORDS)->response, version))
+		if (kbr_message_check(&r, kbr_api_find(KBR_API_DELETE_RECORDS)->response,
+				      KBR_DELETE_VERSION))
 			err = -EPROTO;
 		else
 			*code = kbr_delete_get_code(&r);
 	}
 	kbr_call_put(call);
-	return err;
-}
-
-static int kbr_delete_ask(struct kbr_partition *part, s32 peer, s64 offset, s16 *code)
-{
-	int err = kbr_delete_ask_in(KBR_DELETE_VERSION, part, peer, offset, code);
-
-	if (err == -EPROTONOSUPPORT)
-		err = kbr_delete_ask_in(KBR_DELETE_VERSION_OLD, part, peer, offset, code);
 	return err;
 }
 

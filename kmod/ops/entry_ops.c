@@ -307,28 +307,10 @@ bool kbr_entries_known(struct kbr_broker *broker)
 
 /* ---- checks before a change ---- */
 
-int kbr_entries_refuse_level(struct kbr_broker *broker, struct kbr_refusal *why)
-{
-	return kbr_cluster_check_informed(broker, why) ?:
-	       kbr_refuse(why, -EOPNOTSUPP, 0,
-			  "the cluster's level is too low for this: run 'kbroker cluster upgrade' once all nodes have this version");
-}
-
-int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why)
-{
-	/* The cluster level is unknown until the controller has sent the broker's epoch. */
-	if (!kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
-	    kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES)
-		return 0;
-	return kbr_entries_refuse_level(broker, why);
-}
-
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why)
 {
-	int err = kbr_entries_check_level(broker, why);
-
-	if (err || !kbr_cluster_is_member(broker) || kbr_entries_index(broker))
-		return err;
+	if (!kbr_cluster_is_member(broker) || kbr_entries_index(broker))
+		return 0;
 	return kbr_refuse(why, -EAGAIN, 0,
 			  "broker %s is still getting the cluster's users, ACLs and quotas from the controller; try again",
 			  broker->name);

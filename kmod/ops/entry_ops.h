@@ -73,11 +73,7 @@ int kbr_entries_set(struct kbr_broker *broker, const struct kbr_entries_change *
 u64 kbr_entries_index(struct kbr_broker *broker);
 /** kbr_entries_known() - has @broker received all metadata entries (users, ACLs, quotas)? True outside a cluster */
 bool kbr_entries_known(struct kbr_broker *broker);
-/** kbr_entries_refuse_level() - refuse for a low level: -EOPNOTSUPP, or -EAGAIN if it may be old */
-int kbr_entries_refuse_level(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_entries_check_level() - -EOPNOTSUPP if the cluster's feature level is too low for metadata entries, or 0 */
-int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_entries_check() - like kbr_entries_check_level(), but -EAGAIN while the controller is still sending entries */
+/** kbr_entries_check() - -EAGAIN while the controller is still sending entries, else 0 */
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why);
 
 /** kbr_entries_load() - read the file .entries when a standalone broker starts, after its users and ACLs are loaded */

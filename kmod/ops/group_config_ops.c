@@ -107,13 +107,10 @@ int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name
 	int err;
 
 	err = kbr_group_config_check_group(name, why) ?: kbr_group_config_check(&change->set, &broker->config, why) ?:
-	      kbr_entries_check(broker, why);
+	      kbr_entries_check(broker, why) ?:
+	      kbr_cluster_check_level(broker, kbr_group_config_level(&change->set), why);
 	if (err)
 		return err;
-	/* An older broker would reject the entry, and then receive no users or ACLs either. */
-	if (kbr_cluster_is_member(broker) &&
-	    kbr_cluster_level(broker) < max_t(u32, KBR_CLUSTER_SHARE_GROUPS, kbr_group_config_level(&change->set)))
-		return kbr_entries_refuse_level(broker, why);
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)
 		return -ENOMEM;

@@ -523,10 +523,6 @@ int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set
 			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 			   struct kbr_refusal *why)
 {
-	if (!kbr_share_groups_enabled(broker))
-		return kbr_cluster_check_informed(broker, why) ?:
-		       kbr_refuse(why, -EOPNOTSUPP, 0,
-				  "queues need cluster level 6: see 'kbroker cluster upgrade'");
 	return kbr_group_check(broker, name, set, false, why) ?:
 	       kbr_group_queue(broker, name, kbr_group_share_run, set ? KBR_OP_GROUP_RESET : KBR_OP_GROUP_FORGET,
 			       offsets, count, op_id, why);

@@ -25,7 +25,7 @@ int kbr_group_reset(struct kbr_broker *broker, const char *name,
 int kbr_group_forget(struct kbr_broker *broker, const char *name,
 		     const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 		     struct kbr_refusal *why);
-/** kbr_group_change_share() - commit (@set) or delete offsets of a share group; as kbr_group_reset(), or -EOPNOTSUPP */
+/** kbr_group_change_share() - commit (@set) or delete share group offsets; as kbr_group_reset() */
 int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set,
 			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 			   struct kbr_refusal *why);

@@ -22,9 +22,8 @@
 /* Timeout for a change at the coordinator, and the pause between retries, ms */
 #define KBR_GROUP_CHANGE_MS	30000
 #define KBR_GROUP_AGAIN_MS	100
-/* The first OffsetCommit version that can carry topic ids, and the version for older brokers */
+/* The first OffsetCommit version that can carry topic ids */
 #define KBR_COMMIT_VERSION	8
-#define KBR_COMMIT_VERSION_OLD	7
 #define KBR_DELETE_OFFSETS_VERSION	0
 #define KBR_DELETE_GROUPS_VERSION	1
 #define KBR_SHARE_OFFSETS_VERSION	0
@@ -232,10 +231,8 @@ static void kbr_group_put_offsets(struct kbr_wire_writer *w, const struct kbr_gr
 		kbr_put_s64(w, offset->offset);
 		kbr_put_s32(w, offset->leader_epoch);
 		kbr_put_str(w, &offset->metadata);
-		if (w->flexible) {
-			kbr_put_uvarint(w, 1);
-			kbr_put_identity(w, offset->topic_id, -1);
-		}
+		kbr_put_uvarint(w, 1);
+		kbr_put_identity(w, offset->topic_id, -1);
 	}
 	if (count) {
 		kbr_wire_writer_patch_count(w, parts_at, parts);
@@ -362,10 +359,11 @@ static s16 kbr_group_change_version(s16 key)
 }
 
 /* Send one request to @peer. Return: 0 with its error code in *@code, or an error of kbr_call_wait(). */
-static int kbr_group_change_ask(struct kbr_broker *broker, s32 peer, s16 key, s16 version,
+static int kbr_group_change_ask(struct kbr_broker *broker, s32 peer, s16 key,
 				const struct kbr_str *name, const struct kbr_group_offset *offsets,
 				unsigned int count, s16 *code)
 {
+	s16 version = kbr_group_change_version(key);
 	struct kbr_call *call = kbr_call_new(peer, key, version);
 	struct kbr_wire_reader r;
 	int err;
@@ -416,11 +414,7 @@ int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_
 		if (!err && peer == READ_ONCE(broker->id))
 			return -EREMOTE;
 		if (!err)
-			err = kbr_group_change_ask(broker, peer, key, kbr_group_change_version(key),
-						   name, offsets, count, code);
-		if (err == -EPROTONOSUPPORT && key == KBR_API_OFFSET_COMMIT)
-			err = kbr_group_change_ask(broker, peer, key, KBR_COMMIT_VERSION_OLD, name,
-						   offsets, count, code);
+			err = kbr_group_change_ask(broker, peer, key, name, offsets, count, code);
 		/* An earlier attempt, whose connection was lost, may have deleted the group. */
 		if (!err && *sent && key == KBR_API_DELETE_GROUPS &&
 		    *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)

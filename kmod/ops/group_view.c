@@ -374,7 +374,6 @@ static bool kbr_group_view_queue_locked(struct kbr_group_viewing *v, struct kbr_
 	entry.flags = group->share->self.value.flags | stored->value.flags;
 	stored = kbr_share_entry_find(group, id, entry.partition);
 	entry.token = stored ? stored->value.token : 0;
-	entry.extended = kbr_share_extended(v->broker);
 	kbr_share_look_stored(&entry, stored ? &stored->value.state : NULL);
 	kbr_group_put_queue(v->w, &entry);
 	v->at.partition++;

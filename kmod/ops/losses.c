@@ -203,8 +203,7 @@ void kbr_losses_check(struct kbr_partition *part)
 		return;
 	/* A stop cancels the work after the last I/O section. */
 	idx = srcu_read_lock(&broker->io);
-	if (!kbr_topic_gone(part->topic) &&
-	    (!part->replicas || kbr_cluster_level(broker) >= KBR_CLUSTER_LOSSES))
+	if (!kbr_topic_gone(part->topic))
 		queue_work(broker->work_wq, &broker->losses);
 	srcu_read_unlock(&broker->io, idx);
 }

@@ -24,9 +24,6 @@ static int kbr_mapping_check(struct kbr_broker *broker, const char *principal, b
 
 	if (wrong)
 		return kbr_refuse(why, -EINVAL, 0, "%s", wrong);
-	/* An older broker would reject the entry, and then receive no users or ACLs either. */
-	if (kbr_cluster_is_member(broker) && kbr_cluster_level(broker) < KBR_CLUSTER_MAPPINGS)
-		return kbr_entries_refuse_level(broker, why);
 	if (!deletes)
 		return 0;
 	cred = kbr_mapping_lookup(broker, principal + strlen(KBR_USER_PREFIX));

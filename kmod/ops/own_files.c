@@ -99,7 +99,6 @@ int kbr_own_files_restore(struct kbr_broker *broker, bool stopping)
 		ret = kbr_own_file_restore(broker, i, stopping);
 		err = err ?: ret;
 	}
-	kbr_broker_dir_store_level(broker);
 	if (err && !broker->own_files_lost)
 		pr_err("%s: cannot restore the broker's removed or corrupt files (%d)\n",
 		       broker->name, err);

@@ -33,16 +33,6 @@ static int kbr_quota_check(const struct kbr_quota_change *change, struct kbr_ref
 	return 0;
 }
 
-/* An older broker would reject the entry, and then receive no users or ACLs either. */
-static int kbr_quota_check_level(struct kbr_broker *broker, const struct kbr_quota_change *change,
-				 struct kbr_refusal *why)
-{
-	if (!kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_CGROUPS ||
-	    (!kbr_quota_is_for_cgroup(change) && !change->limits.limit[KBR_QUOTA_MUTATE]))
-		return 0;
-	return kbr_entries_refuse_level(broker, why);
-}
-
 /* A change of a quota, with buffers for the name and the value of its entry */
 struct kbr_quota_task {
 	struct kbr_quota_change change;
@@ -76,8 +66,7 @@ static int kbr_quota_prepare(struct kbr_broker *broker, struct kbr_quota_task *t
 {
 	struct kbr_quota_entity *entity = &todo->change.entity;
 	char tidy[KBR_HOST_TEXT_MAX + 1], *ip = entity->name[KBR_QUOTA_IP];
-	int err = kbr_entries_check(broker, why) ?: kbr_quota_check(&todo->change, why) ?:
-		  kbr_quota_check_level(broker, &todo->change, why);
+	int err = kbr_entries_check(broker, why) ?: kbr_quota_check(&todo->change, why);
 
 	if (err)
 		return err;

@@ -140,29 +140,6 @@ static void kbr_topic_raise(struct kbr_topic *topic, enum kbr_event_kind kind)
 
 /* ---- asking the controller ---- */
 
-/* An older controller cannot validate, so check at least that the brokers of @request exist. */
-static int kbr_validate_alone(const struct kbr_cluster_request *request, struct kbr_refusal *why)
-{
-	const struct kbr_topic_wish *wish = &request->topic;
-	u32 i, count_at = 0, word;
-	struct kbr_peer peer;
-
-	if (request->kind == KBR_REQUEST_ENTRIES)
-		return 0;
-	for (i = 0; i < wish->assignment_len / sizeof(word); i++) {
-		word = be32_to_cpu(wish->assignment[i]);
-		if (i == count_at)
-			count_at += 1 + word;
-		else if (kbr_cluster_peer(request->broker, word, &peer))
-			return kbr_refuse(why, -EHOSTUNREACH, 0, "broker %u does not exist", word);
-	}
-	if (wish->replication_factor <= kbr_cluster_peers(request->broker))
-		return 0;
-	return kbr_refuse(why, -ENOLINK, 0,
-			  "replication factor %u is larger than the number of brokers",
-			  wish->replication_factor);
-}
-
 int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char *object,
 		       u32 *op_id, struct kbr_refusal *why)
 {
@@ -176,10 +153,6 @@ int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char
 	if (err)
 		goto unlock;
 	request->validate = kind == KBR_OP_VALIDATE;
-	if (request->validate && kbr_cluster_level(broker) < KBR_CLUSTER_VALIDATES) {
-		err = kbr_cluster_check_informed(broker, why) ?: kbr_validate_alone(request, why);
-		goto unlock;
-	}
 	op = kbr_op_create(knet, kind, object);
 	err = -ENOMEM;
 	if (!op)
@@ -245,7 +218,7 @@ static bool kbr_topic_broker_sets(struct kbr_broker *broker, const char *name)
 
 bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name)
 {
-	return !kbr_cluster_level(broker) || strcmp(name, KBR_MIN_INSYNC);
+	return !kbr_cluster_is_member(broker) || strcmp(name, KBR_MIN_INSYNC);
 }
 
 /* Copy the broker's min.insync.replicas to a new cluster topic; to an internal topic only if it is above 1. */
@@ -712,27 +685,10 @@ static int kbr_topic_check_new_id(struct kbr_broker *broker, const u8 *id, struc
 	return 0;
 }
 
-/* Compute @config from @set, and check that the level of @broker's cluster supports the configs. */
-static int kbr_topic_check_configs(struct kbr_broker *broker, const struct kbr_config_set *set,
-				   struct kbr_topic_config *config, struct kbr_refusal *why)
-{
-	int err = kbr_topic_config_apply(config, &broker->config, set, why);
-
-	if (err || !kbr_cluster_is_member(broker))
-		return err;
-	/* An older broker would delete records of a compacted topic when they are old. */
-	if (config->log.compact && kbr_cluster_level(broker) < KBR_CLUSTER_COMPACTS)
-		err = kbr_refuse(why, -EOPNOTSUPP, 0,
-				 "config cleanup.policy must be delete: to compact topics, run 'kbroker cluster upgrade' once all nodes have this version");
-	else
-		err = kbr_config_check_level(set, kbr_cluster_level(broker), why);
-	return err ? kbr_cluster_check_informed(broker, why) ?: err : 0;
-}
-
 /* Only requests are checked: a broker must apply the controller's decisions, even if two of them contradict. */
-static int kbr_topic_check_hold(const struct kbr_topic_config *config, bool decided, struct kbr_refusal *why)
+static int kbr_topic_check_hold(const struct kbr_topic_config *config, struct kbr_refusal *why)
 {
-	if (decided || !config->log.hold || !config->log.compact)
+	if (!config->log.hold || !config->log.compact)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
 			  "a topic cannot have both cleanup.policy=compact and %s, because compaction does not wait for groups",
@@ -814,9 +770,12 @@ static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_pa
 	found->uid = from_kuid(&init_user_ns, owner->set_uid ? owner->uid : broker->uid);
 	found->gid = from_kgid(&init_user_ns, owner->set_gid ? owner->gid : broker->gid);
 	found->mode = owner->set_mode ? owner->mode : broker->mode;
-	return kbr_topic_check_configs(broker, &params->configs, &config, why) ?:
-	       kbr_topic_check_hold(&config, params->id, why) ?:
-	       params->id ? 0 : kbr_topic_check_tier(broker, NULL, &params->configs, &config, why);
+	err = kbr_topic_configure(&config, params->name, &broker->config, &params->configs, why);
+	if (err || params->id)
+		return err;
+	return kbr_cluster_check_level(broker, kbr_config_level(&params->configs), why) ?:
+	       kbr_topic_check_hold(&config, why) ?:
+	       kbr_topic_check_tier(broker, NULL, &params->configs, &config, why);
 }
 
 int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params, u32 *op_id,
@@ -880,7 +839,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	if (!topic)
 		return -ENOENT;
 	kbr_trash_sync_ids(topic);
-	kept = todo->now ? NULL : kbr_trash_begin(topic, kbr_txns_keep_markers(broker));
+	kept = todo->now ? NULL : kbr_trash_begin(topic);
 	keeps = kept;
 	err = kbr_metadata_del_topic(broker, topic->name, topic->id);
 	if (err) {
@@ -1007,11 +966,7 @@ static int kbr_topic_merge_configs(struct kbr_topic *topic, const struct kbr_top
 	err = kbr_config_set_merge(merged, &topic->config_set, &change->set, &change->del,
 				   kbr_topic_config_known, why);
 	up_read(&broker->topics_sem);
-	/* Missed rights arrive before the epoch and the level. The controller checks the level. */
-	if (!err && kbr_cluster_is_waiting(broker))
-		err = kbr_topic_config_apply(config, &broker->config, merged, why);
-	else if (!err)
-		err = kbr_topic_check_configs(broker, merged, config, why);
+	err = err ?: kbr_topic_configure(config, topic->name, &broker->config, merged, why);
 	if (err)
 		kbr_config_set_free(merged);
 	return err;
@@ -1229,7 +1184,6 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 {
 	struct kbr_topic_config config;
 	struct kbr_config_set merged;
-	bool decided;
 	int err;
 
 	if (change->partitions != -1) {
@@ -1246,10 +1200,10 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 		err = kbr_topic_merge_configs(topic, change, &merged, &config, why);
 	if (err)
 		return err;
-	decided = change->id && kbr_cluster_is_member(topic->broker);
-	err = kbr_topic_check_hold(&config, decided, why);
-	if (!err && !decided)
-		err = kbr_topic_check_tier(topic->broker, topic, &merged, &config, why);
+	if (!change->id || !kbr_cluster_is_member(topic->broker))
+		err = kbr_cluster_check_level(topic->broker, kbr_config_level(&change->set), why) ?:
+		      kbr_topic_check_hold(&config, why) ?:
+		      kbr_topic_check_tier(topic->broker, topic, &merged, &config, why);
 	kbr_config_set_free(&merged);
 	return err;
 }

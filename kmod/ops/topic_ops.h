@@ -39,7 +39,7 @@ int kbr_topic_delete_now(struct kbr_broker *broker, const char *name, const u8 *
 /**
  * kbr_ask_controller() - begin an operation that ends when the cluster's controller has answered
  * @request: the complete request; consumed
- * @kind: enum kbr_op_kind. KBR_OP_VALIDATE succeeds without an operation if the cluster is too old
+ * @kind: enum kbr_op_kind
  * @object: name of the operation's object
  */
 int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char *object,

@@ -96,13 +96,7 @@ static void kbr_undelete_abort_txns(struct kbr_broker *broker, const struct kbr_
 
 void kbr_undelete_condemned(struct kbr_topic *topic)
 {
-	struct kbr_partition *part;
-	unsigned int i;
-
 	kbr_txns_topic_returns(topic->broker, topic->name);
-	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
-		if (kbr_partition_opened(part) && !kbr_txns_keep_markers(topic->broker))
-			WRITE_ONCE(part->returned, kbr_log_end(&part->log));
 	smp_store_release(&topic->condemned, false);	/* pairs with kbr_topic_unless_condemned() */
 	kbr_groups_topic_added(topic->broker, topic);
 	kbr_txns_topic_added(topic->broker, topic->id);

@@ -10,8 +10,7 @@
  * @op_id: out: the operation's id
  *
  * In a cluster, the controller makes the change for all brokers.
- * Return: 0; -EINVAL, -ENOENT, -E2BIG, see kbr_user_check(); -EOPNOTSUPP the cluster's level is too
- * low; others of kbr_ask_controller().
+ * Return: 0; -EINVAL, -ENOENT, -E2BIG, see kbr_user_check(); others of kbr_ask_controller().
  */
 int kbr_user_alter(struct kbr_broker *broker, const struct kbr_user_change *change, u32 *op_id,
 		   struct kbr_refusal *why);

@@ -59,7 +59,7 @@ enum kbr_call_step {
  * @slow: the response waits for a disk; such calls use a separate connection
  * @answer_max: size limit for the response; KBR_CALL_BYTES_MAX unless the caller sets it
  * @step: enum kbr_call_step (kbr_calls.lock; READ_ONCE elsewhere)
- * @err: once done: 0, -ECONNRESET, -EPROTO, -ENOMEM, or -EPROTONOSUPPORT if @peer does not serve @version
+ * @err: once done: 0, -ECONNRESET, -EPROTO or -ENOMEM
  * @answer: once done: the response without its header, from kvmalloc()
  * @len: length of @answer
  */

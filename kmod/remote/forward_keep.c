@@ -10,8 +10,7 @@ bool kbr_forward_may_keep(const struct kbr_partition *part, const struct kbr_pro
 {
 	/* The writer of a mirror finds the outcome by its offsets (M8). */
 	return p->acks == KBR_ACKS_ALL && !p->mirror &&
-	       READ_ONCE(part->replicas->state.replicas.count) > 1 &&
-	       kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_RESENDS;
+	       READ_ONCE(part->replicas->state.replicas.count) > 1;
 }
 
 void kbr_forward_clear_epochs(struct kbr_produce *p)

@@ -83,13 +83,10 @@ s16 kbr_admin_entry_code(int err)
 struct kbr_admin *kbr_admin_alloc(struct kbr_request *req, const struct kbr_admin_calls *calls)
 {
 	struct kbr_admin *admin = kzalloc(sizeof(*admin), GFP_KERNEL);
-	struct kbr_broker *broker = kbr_request_broker(req);
 
 	if (!admin)
 		return NULL;
 	admin->calls = calls;
-	admin->old_cluster = kbr_cluster_is_member(broker) &&
-			     kbr_cluster_level(broker) < KBR_THROTTLED_LEVEL;
 	req->priv = admin;
 	req->pinned += sizeof(*admin);
 	return admin;
@@ -608,7 +605,7 @@ s16 kbr_admin_put_config(struct kbr_admin *admin, struct kbr_config_set *set,
 	if (kbr_str_copy(name, admin->key, sizeof(admin->key)))
 		kbr_refuse(why, err, 0, "invalid config name");
 	/* A long list has the effect of "*", so store that if the list cannot be stored. */
-	else if ((value->len > KBR_CONFIG_VALUE_MAX || admin->old_cluster) &&
+	else if (value->len > KBR_CONFIG_VALUE_MAX &&
 		 kbr_admin_count_throttled(admin, value) > KBR_THROTTLED_MAX)
 		err = kbr_config_set_put(set, admin->key, "*");
 	else if (kbr_str_copy(value, admin->value, sizeof(admin->value)))

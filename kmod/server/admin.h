@@ -68,7 +68,6 @@ struct kbr_admin_calls {
  * @error_at: position of the top-level error code in the reply
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
- * @old_cluster: some brokers may refuse a long list of throttled replicas
  * @local: the request needs no controller, so the broker does not catch up with it first
  * @catching_up: @op belongs to no item, and ends when the broker knows all earlier decisions
  * @behind: the broker has failed to catch up, and the request must not go on without that
@@ -97,7 +96,6 @@ struct kbr_admin {
 	size_t error_at;
 	bool validate_only;
 	bool same_factor;
-	bool old_cluster;
 	bool local;
 	bool catching_up;
 	bool behind;

@@ -27,9 +27,6 @@ static_assert(BIT(KBR_SASL_OAUTHBEARER) == KBROKER_SASL_MECHANISM_OAUTHBEARER);
 
 /* Cap on the session lifetime, so that its end fits in a ktime_t, ms */
 #define KBR_AUTH_SESSION_MS_MAX	(1LL << 42)
-/* The client id of health checks (KT_PROBE_CLIENT of the tools), and its offset in a request */
-#define KBR_PROBE_CLIENT	"kbroker-probe"
-#define KBR_CLIENT_ID_AT	10
 
 /* Does listeners.require.authentication exclude this client, which has no certificate on an exposed listener? */
 static bool kbr_conn_is_unwelcome(const struct kbr_conn *conn)
@@ -142,24 +139,12 @@ static bool kbr_conn_needs_rights(const struct kbr_conn *conn, s16 key)
 	       key != KBR_API_SASL_HANDSHAKE && key != KBR_API_SASL_AUTHENTICATE;
 }
 
-/* Is the received frame one of kbroker's health checks? They ignore the versions that they get. */
-static bool kbr_conn_frame_is_probe(const struct kbr_conn *conn)
-{
-	return conn->frame_len >= KBR_CLIENT_ID_AT + strlen(KBR_PROBE_CLIENT) &&
-	       !memcmp(conn->frame + KBR_CLIENT_ID_AT, KBR_PROBE_CLIENT, strlen(KBR_PROBE_CLIENT));
-}
-
 bool kbr_conn_is_early(const struct kbr_conn *conn)
 {
-	const struct kbr_broker *broker = conn->server->broker;
-	s16 key;
-
-	if (likely(kbr_cluster_is_informed(broker)) || conn->auth_raw || conn->peer_id >= 0)
+	if (likely(kbr_cluster_is_informed(conn->server->broker)) || conn->auth_raw)
 		return false;
-	key = get_unaligned_be16(conn->frame);
-	if (key == KBR_API_API_VERSIONS)
-		return kbr_cluster_known_level(broker) < 0 && !kbr_conn_frame_is_probe(conn);
-	return kbr_conn_needs_rights(conn, key) && !kbr_conn_is_stranger(conn);
+	return kbr_conn_needs_rights(conn, get_unaligned_be16(conn->frame)) &&
+	       !kbr_conn_is_stranger(conn);
 }
 
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
@@ -186,15 +171,13 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return "the broker has had no controller for controller.absence.max.ms";
 	if (kbr_access_uses_acls(conn->server->broker) && READ_ONCE(conn->peer_id) < 0 &&
 	    !kbr_entries_known(conn->server->broker))
-		return kbr_entries_check_level(conn->server->broker, NULL) ?
-			"the broker has no ACLs until 'kbroker cluster upgrade' is run" :
-			"the controller has not sent the cluster's ACLs yet";
+		return "the controller has not sent the cluster's ACLs yet";
 	/*
 	 * Refuse until the mappings from principals to Unix users are known: the certificate's name may map to a user
 	 * with fewer rights than the listener's default user.
 	 */
 	if (conn->tls && conn->tls->name[0] && READ_ONCE(conn->peer_id) < 0 &&
-	    !kbr_entries_known(conn->server->broker) && !kbr_entries_check_level(conn->server->broker, NULL))
+	    !kbr_entries_known(conn->server->broker))
 		return "the controller has not sent the cluster's mappings yet";
 	return NULL;
 }

@@ -214,12 +214,6 @@ struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct k
 		*code = KBR_KAFKA_GROUP_AUTHORIZATION;
 		return NULL;
 	}
-	/* Another broker has checked the level, which it may have learned before this one. */
-	if (kbr_api_is_of_share_groups(req->header.key) && !kbr_request_client(req).trusted &&
-	    !kbr_share_groups_enabled(kbr_request_broker(req))) {
-		*code = KBR_KAFKA_UNSUPPORTED_VERSION;
-		return NULL;
-	}
 	group = kbr_group_find_for(kbr_request_broker(req), name, create,
 				   uses ? kbr_request_holder(req) : KBR_HOLDER_NONE, code);
 	if (!group && *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)

@@ -103,12 +103,6 @@ struct kbr_txn_commit {
 	bool entered;
 };
 
-/** kbr_api_is_of_share_groups() - does the API @key need kbr_share_groups_enabled()? */
-static inline bool kbr_api_is_of_share_groups(s16 key)
-{
-	return key >= KBR_API_SHARE_GROUP_HEARTBEAT && key <= KBR_API_DELETE_SHARE_GROUP_OFFSETS;
-}
-
 /** kbr_group_request_start() - the &kbr_handler.start callback of group requests; needs &kbr_handler.group */
 enum kbr_request_state kbr_group_request_start(struct kbr_request *req);
 /** kbr_group_request_run() - the &kbr_handler.resume callback of group requests: respond, or park again */

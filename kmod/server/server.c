@@ -346,11 +346,6 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 				 "a cluster cannot use unix-users: its clients also connect to other machines");
 		goto unlock;
 	}
-	if (params->sasl) {
-		err = kbr_entries_check_level(broker, why);
-		if (err)
-			goto unlock;
-	}
 	/* In a cluster, other brokers need the listener. It then serves only them; see kbr_conn_is_stranger(). */
 	if (READ_ONCE(broker->config.require_authentication) && kbr_listener_is_exposed(params) &&
 	    !kbr_cluster_is_member(broker)) {

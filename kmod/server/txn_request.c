@@ -22,7 +22,7 @@ bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id
 {
 	const struct kbr_client client = kbr_request_client(req);
 
-	return kbr_txns_supported(client.broker) && (!kbr_txn_is_own(id) || client.trusted) &&
+	return (!kbr_txn_is_own(id) || client.trusted) &&
 	       kbr_client_may_txn(&client, id, KBR_ACL_WRITE);
 }
 

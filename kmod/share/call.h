@@ -36,9 +36,9 @@ enum kbr_share_op {
 	KBR_SHARE_OP_WAKE = 9,
 	/* A call from any broker to a partition leader (look.c) */
 	KBR_SHARE_OP_LOOK = 10,
-	/* A call from a partition leader to the coordinator of any kind of group (positions.c), from level 7 on */
+	/* A call from a partition leader to the coordinator of any kind of group (positions.c) */
 	KBR_SHARE_OP_POSITIONS = 11,
-	/* Calls after a loss of records (ops/losses.c), from level 8 on */
+	/* Calls after a loss of records (ops/losses.c) */
 	KBR_SHARE_OP_ORPHAN = 12,
 	KBR_SHARE_OP_RESCUED = 13,
 	KBR_SHARE_OPS

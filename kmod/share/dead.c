@@ -106,10 +106,9 @@ static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part
 		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
 			   kbr_dead_topic_mode(source) },
 	};
-	int err = 0, i;
+	int err, i;
 
-	if (!sp->part->replicas || kbr_cluster_level(source->broker) >= KBR_DEAD_SOURCE_LEVEL)
-		err = kbr_config_set_put(&params.configs, KBR_DEAD_SOURCE, source->name);
+	err = kbr_config_set_put(&params.configs, KBR_DEAD_SOURCE, source->name);
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
 		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
 	if (!err)
@@ -313,8 +312,7 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 			     (struct kbr_record) { .offset = offset, .timestamp = kbr_clock_now_ms() };
 		letter.deliveries = write->deliveries;
 		letter.rejected = write->rejected;
-		if (kbr_share_extended(queue->topic->broker))
-			kbr_dead_letter_explain(queue, sp, &letter, reason);
+		kbr_dead_letter_explain(queue, sp, &letter, reason);
 		write->err = kbr_dead_letter_write(dead->target, write, &letter);
 	}
 	dead->count = i;

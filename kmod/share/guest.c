@@ -87,7 +87,7 @@ static int kbr_guest_take(struct kbr_queue *queue, struct kbr_share_served *call
 	take.jobs_max = kbr_get_s32(&call->args);
 	take.bytes_max = kbr_get_s32(&call->args);
 	take.lock_ms = kbr_get_s32(&call->args);
-	take.company = kbr_wire_reader_left(&call->args) ? kbr_get_s8(&call->args) : 0;
+	take.company = kbr_get_s8(&call->args);
 	if (call->args.bad || !take.jobs_max || take.bytes_max > KBR_WORKER_BYTES_MAX)
 		return -EPROTO;
 	ret = kbr_queue_take(queue, id, &take, call->answer);

@@ -248,14 +248,10 @@ int kbr_share_holder_apply(struct kbr_share_holder *holder, s32 partition, const
 	struct kbr_share_part *sp = kbr_share_part_find(queue, partition);
 	int err;
 
-	if (ack->type > KBR_SHARE_REDRIVE && !kbr_share_extended(queue->topic->broker))
-		return -EOPNOTSUPP;
 	if (!kbr_share_ack_is_admin(ack->type))
 		return IS_ERR(sp) ? -ENOLCK : kbr_share_part_answer(holder, sp, ack, lock_ms);
 	if (IS_ERR(sp))
 		return -EAGAIN;
-	/* The cluster's level may have risen since the last periodic check. */
-	kbr_share_part_configure(queue, sp);
 	err = ack->type == KBR_SHARE_REDRIVE ? kbr_share_part_redrive(queue, sp, ack->first) :
 					       kbr_share_part_withdraw(queue, sp, ack);
 	if (!err)

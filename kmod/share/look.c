@@ -171,9 +171,7 @@ static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view
 		idle = 0;
 	}
 	count = idle + KBR_FIGURE(entry, WORKING);
-	locked = count;
-	if (kbr_share_extended(part->topic->broker))
-		locked = KBR_FIGURE(entry, WORKING) + KBR_FIGURE(entry, FAILED);
+	locked = KBR_FIGURE(entry, WORKING) + KBR_FIGURE(entry, FAILED);
 	KBR_FIGURE(entry, ROOM) = max(config.jobs_max - locked, 0LL);
 	KBR_FIGURE(entry, WAITING_ROOM) = max(config.waiting_max + 1 - (count - locked), 0LL);
 	KBR_FIGURE(entry, LOG_START) = lag.start;
@@ -346,7 +344,7 @@ int kbr_queue_look(struct kbr_queue *queue, struct kbroker_queue *out)
 {
 	struct kbr_look look = { .entry = {
 		.group = queue->group, .topic = { queue->topic->name, strlen(queue->topic->name) },
-		.partition = out->partition, .token = KBR_LOOK_ANY_TOKEN, .extended = true,
+		.partition = out->partition, .token = KBR_LOOK_ANY_TOKEN,
 		.flags = KBR_SHARE_QUEUE,
 	} };
 	struct kbr_wire_writer w;
@@ -362,8 +360,6 @@ int kbr_queue_look(struct kbr_queue *queue, struct kbroker_queue *out)
 		return -ENODEV;
 	if (!kbr_topic_partition(queue->topic, out->partition))
 		return out->partition == -1 ? 0 : -EINVAL;
-	if (!kbr_queue_level(queue, KBR_CLUSTER_WORKERS))
-		return -EOPNOTSUPP;
 	kbr_share_look_stored(&look.entry, &(struct kbr_str) {});
 	kbr_wire_writer_init(&w, KBR_GROUP_PAGE_MAX, false);
 	look.err = kbr_look_ask(queue->topic->broker, &look, false);

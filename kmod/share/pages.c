@@ -86,8 +86,7 @@ void kbr_share_table_put(struct kbr_share_table *t, struct kbr_wire_writer *w, c
 	s64 boundary = kbr_share_table_put_head(t, w, origin, wall_ms), page = -1;
 	const struct kbr_share_job *job;
 
-	/* A table without a waiting limit belongs to a cluster whose level is too low for pages. */
-	if (boundary > t->boundary && t->waiting_max) {
+	if (boundary > t->boundary) {
 		t->boundary = boundary;
 		w->len = begin;
 		kbr_share_table_put_head(t, w, origin, wall_ms);

@@ -345,14 +345,6 @@ static inline bool kbr_share_draining(const struct kbr_partition *part, s64 now)
 		READ_ONCE(reps->drain_epoch) == READ_ONCE(reps->state.leader_epoch));
 }
 
-/** kbr_queue_level() - true if all brokers know what the cluster level @level brings */
-static inline bool kbr_queue_level(const struct kbr_queue *queue, u32 level)
-{
-	const struct kbr_broker *broker = queue->topic->broker;
-
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= level;
-}
-
 static inline struct kbr_share_actor kbr_queue_actor(const struct kbr_queue *queue, u32 holder, u32 lock_ms)
 {
 	return (struct kbr_share_actor) { &queue->config.rules, queue->now, holder, lock_ms };

@@ -83,7 +83,7 @@ static int kbr_share_serve_workers(struct kbr_share_served *call)
 	workers.count = kbr_get_s32(&call->args);
 	workers.flags = kbr_get_s8(&call->args) & KBR_SHARE_OPENERS;
 	workers.holder = kbr_get_s16(&call->args);
-	payer = kbr_wire_reader_left(&call->args) ? kbr_get_s64(&call->args) : 0;
+	payer = kbr_get_s64(&call->args);
 	if (call->peer != READ_ONCE(call->broker->id))
 		workers.holder = payer ? kbr_holder_of_id(payer) : kbr_holder_of_broker(call->peer);
 	if (call->args.bad || workers.count > KBR_TOPIC_OPENS_MAX || workers.holder >= KBR_HOLDERS)
@@ -180,8 +180,7 @@ void kbr_queue_report(struct kbr_queue *queue)
 		kbr_put_s32(&call->body, report->workers);
 		kbr_put_s8(&call->body, report->flags);
 		kbr_put_s16(&call->body, queue->payer);
-		if (kbr_share_extended(queue->topic->broker))
-			kbr_put_s64(&call->body, kbr_holder_id(queue->payer));
+		kbr_put_s64(&call->body, kbr_holder_id(queue->payer));
 		call->token = report->wanted;
 	}
 	report->calling = !kbr_queue_send_coordinator(queue, call, kbr_queue_reported);
@@ -285,17 +284,16 @@ void kbr_share_part_shrink(struct kbr_queue *queue, struct kbr_share_part *sp, u
 
 void kbr_share_part_configure(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
-	bool extended = kbr_share_extended(queue->topic->broker);
 	struct kbr_share_table *t = &sp->table;
 
 	if (!sp->loaded)
 		return;
 	t->limit = queue->config.jobs_max;
-	t->waiting_max = extended ? queue->config.waiting_max : 0;
+	t->waiting_max = queue->config.waiting_max;
 	if (kbr_share_table_order(t, queue->config.ordered))
 		kbr_share_part_changed(queue, sp, true);
 	/* Without order and delays, no new record has to be examined. */
-	if (!t->ordered && !(extended && queue->config.delay_max_ms))
+	if (!t->ordered && !queue->config.delay_max_ms)
 		t->plain = KBR_SHARE_NEVER;
 	else if (t->plain == KBR_SHARE_NEVER)
 		t->plain = 0;

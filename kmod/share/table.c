@@ -313,7 +313,7 @@ static bool kbr_share_table_fits(const struct kbr_share_table *t, s64 more)
 {
 	if (more > t->spares || t->in[KBR_JOB_FINISHED] >= KBR_SHARE_WAITING_MAX)
 		return false;
-	return t->waiting_max ? kbr_share_table_waiting(t) + more - 1 <= t->waiting_max : t->count + more <= t->limit;
+	return kbr_share_table_waiting(t) + more - 1 <= t->waiting_max;
 }
 
 static s64 kbr_share_table_first_unexamined(const struct kbr_share_table *t)
@@ -618,7 +618,7 @@ int kbr_share_table_redrive(struct kbr_share_table *t, s64 offset)
 {
 	if (offset >= t->next || kbr_share_table_job(t, offset))
 		return -EALREADY;
-	if (!kbr_share_table_fits(t, 1) || (t->waiting_max && kbr_share_table_waiting(t) == t->waiting_max))
+	if (!kbr_share_table_fits(t, 1) || kbr_share_table_waiting(t) == t->waiting_max)
 		return -ENOBUFS;
 	kbr_share_job_set(t, kbr_share_table_add(t, offset, KBR_JOB_AVAILABLE, KBR_SHARE_NEVER), KBR_JOB_AVAILABLE,
 			  KBR_SHARE_NEVER);

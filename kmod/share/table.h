@@ -74,7 +74,7 @@ struct kbr_share_job {
  * @next: first offset that has not entered the table
  * @plain: the offsets from @next up to here need neither a key nor a delay; the caller may raise it
  * @limit: the most jobs that are held or wait for dead letters (J14)
- * @waiting_max: no job enters while more than these others wait; with 0, they count against @limit instead
+ * @waiting_max: no job enters while more than these others wait
  * @ordered: jobs are ordered by key; see kbr_share_table_order()
  * @held_last: the highest offset that was held when @ordered changed; delivery waits until it is examined
  * @jobs: the unfinished jobs, by offset

@@ -215,7 +215,7 @@ bool kbr_worker_settle(struct kbr_worker *worker)
 
 /* ---- open and close ---- */
 
-/* Wait until the cluster's level is known and the groups are loaded. */
+/* Wait until the broker has its cluster's state and the groups are loaded. */
 static int kbr_worker_await_groups(struct kbr_topic *topic, unsigned long until)
 {
 	struct kbr_broker *broker = topic->broker;
@@ -225,10 +225,7 @@ static int kbr_worker_await_groups(struct kbr_topic *topic, unsigned long until)
 	do {
 		if (kbr_topic_gone(topic))
 			return -ENODEV;
-		if (kbr_share_groups_enabled(broker))
-			err = kbr_groups_ready(broker, true);
-		else
-			err = kbr_cluster_is_waiting(broker) ? -EAGAIN : -EOPNOTSUPP;
+		err = kbr_cluster_is_informed(broker) ? kbr_groups_ready(broker, true) : -EAGAIN;
 		if (err != -EAGAIN)
 			return err;
 		if (signal_pending(current))
@@ -332,8 +329,8 @@ int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const st
 	list_add_tail(&worker->node, &queue->workers);
 	queue->report.workers++;
 	/* The owner of a dead-letter topic gets no right from it, or each new topic would allow more. */
-	if (!admin && uid_eq(current_fsuid(), READ_ONCE(topic->uid)) && !str_has_prefix(topic->name, "dlq.") &&
-	    kbr_share_extended(topic->broker))
+	if (!admin && uid_eq(current_fsuid(), READ_ONCE(topic->uid)) &&
+	    !str_has_prefix(topic->name, "dlq."))
 		flags = KBR_SHARE_OWNER;
 	if (flags & ~queue->report.flags) {
 		queue->report.flags |= flags;
@@ -511,8 +508,6 @@ static int kbr_worker_administer(struct kbr_worker *worker, s32 partition, const
 
 	if (!part)
 		return -EINVAL;
-	if (ack->delay_ms && !kbr_queue_level(worker->queue, KBR_CLUSTER_WORKERS))
-		return -EOPNOTSUPP;
 	job.leader = kbr_share_leader(part);
 	if (job.leader < 0 || (!kbr_worker_id(worker, job.leader) && kbr_worker_visit(worker, job.leader)))
 		return -EAGAIN;
@@ -546,11 +541,6 @@ int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ac
 
 	if (kbr_queue_gone(worker->queue))
 		return -ENODEV;
-	if (!kbr_share_extended(worker->queue->topic->broker)) {
-		if (ack->type > KBR_SHARE_REDRIVE)
-			return -EOPNOTSUPP;
-		ack->reason.len = 0;
-	}
 	if (kbr_share_ack_is_admin(ack->type))
 		return kbr_worker_administer(worker, partition, ack);
 	if (partition != -1)
@@ -569,8 +559,7 @@ int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ac
 	kbr_queue_unlock(worker->queue);
 	if (err && kbr_queue_gone(worker->queue))
 		return -ENODEV;
-	/* A leader that has not learnt of the cluster's new level yet refuses the type, and leaves the job as it is. */
-	if (err == -EOPNOTSUPP || (!err && ack->type == KBR_SHARE_RENEW))
+	if (!err && ack->type == KBR_SHARE_RENEW)
 		return err;
 	if (i == worker->read)
 		kbr_worker_advance(worker);
@@ -657,8 +646,7 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 			kbr_put_s32(&call->body, take->jobs_max);
 			kbr_put_s32(&call->body, take->bytes_max);
 			kbr_put_s32(&call->body, take->lock_ms);
-			if (kbr_queue_level(worker->queue, KBR_CLUSTER_WORKERS))
-				kbr_put_s8(&call->body, take->company);
+			kbr_put_s8(&call->body, take->company);
 		}
 		err = kbr_worker_ask(worker, leader, call);
 		/* Copy the jobs in the reader's context, so that its cgroup is charged for the memory. */

@@ -790,7 +790,7 @@ static void kbr_acl_test_cluster(struct kunit *test)
 {
 	static const s16 codes[3] = { KBR_KAFKA_TIMED_OUT, KBR_KAFKA_INVALID_REQUEST, KBR_KAFKA_TIMED_OUT };
 	struct kbr_cluster_change change = {
-		.has_id = true, .id = { 1 }, .secret_len = 16, .epoch = 5, .level = KBR_CLUSTER_ENTRIES,
+		.has_id = true, .id = { 1 }, .secret_len = 16, .epoch = 5,
 	};
 	static const s16 keys[] = { KBR_API_CREATE_ACLS, KBR_API_DELETE_ACLS };
 	struct kbr_test_server *ts = kbr_test_server_begin(test);
@@ -847,14 +847,16 @@ static void kbr_acl_test_waiting(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
 	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_CREATE_TOPICS));
-	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
 	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_SASL_HANDSHAKE));
 	ts->conn.peer_id = 2;
 	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
 	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_FETCH));
 	ts->conn.peer_id = -1;
 
-	change = (struct kbr_cluster_change) { .epoch = 5, .partial = true };
+	change = (struct kbr_cluster_change) {
+		.epoch = 5, .has_level = true, .level = KBR_CLUSTER_LEVEL, .partial = true,
+	};
 	KUNIT_EXPECT_EQ(test, kbr_cluster_set(broker, &change, &op, NULL), 0);
 	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
 	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_METADATA));

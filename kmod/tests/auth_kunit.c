@@ -273,7 +273,7 @@ static void kbr_auth_test_entries(struct kbr_test_server *ts)
 	KUNIT_EXPECT_FALSE(test, kbr_user_find(broker, "bob", &info));
 }
 
-/* A broker with users of its own does not join a cluster, where users need a level. */
+/* A broker with users of its own does not join a cluster. */
 static void kbr_auth_test_cluster(struct kunit *test)
 {
 	struct kbr_cluster_change change = { .has_id = true, .id = { 1 }, .secret_len = 16, .epoch = 5 };
@@ -288,7 +288,7 @@ static void kbr_auth_test_cluster(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_auth_test_del(ts, "bob", KBR_SCRAM_ALL), 0);
 	err = kbr_cluster_set(ts->server.broker, &change, &op, NULL);
 	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
-	KUNIT_EXPECT_EQ(test, kbr_auth_test_add(ts, "bob", KBR_SCRAM_ALL), -EOPNOTSUPP);
+	KUNIT_EXPECT_EQ(test, kbr_auth_test_add(ts, "bob", KBR_SCRAM_ALL), -EAGAIN);
 	kbr_auth_test_entries(ts);
 	kbr_test_server_end(ts);
 }

@@ -13,6 +13,7 @@
 #include "broker/partition_life.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
+#include "storage/checkpoint.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
@@ -384,64 +385,73 @@ static void kbr_request_test_second(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-static s64 kbr_cluster_test_known_level(struct kbr_test_broker *tb)
-{
-	struct kbr_broker *broker = kbr_test_get(tb);
-	s64 level = kbr_cluster_known_level(broker);
-
-	kbr_broker_put(broker);
-	return level;
-}
-
-/* Apply @change, and return the level after a power cut that comes when the broker is idle. */
-static s64 kbr_cluster_test_level_after(struct kbr_test_broker *tb,
-					const struct kbr_cluster_change *change)
-{
-	struct kbr_broker *broker = kbr_test_get(tb);
-
-	KUNIT_EXPECT_EQ(tb->test, kbr_test_set(tb, change), 0);
-	flush_workqueue(broker->ops_wq);
-	kbr_broker_put(broker);
-	kbr_test_crash(tb, 1);
-	KUNIT_ASSERT_EQ(tb->test, kbr_test_start(tb), 0);
-	return kbr_cluster_test_known_level(tb);
-}
-
-/* The level outlasts a power cut, and level 0 differs from an unknown one. */
+/* A level that is too low changes nothing, and the one in meta.properties does not count. */
 static void kbr_cluster_test_level(struct kunit *test)
 {
-	static const struct {
-		struct kbr_cluster_change change;
-		s64 level;
-	} steps[] = {
-		{ { .has_id = true, .id = { 1 }, .epoch = -1 }, -1 },
-		{ { .epoch = 5 }, 0 },
-		{ { .epoch = 6, .level = 9 }, 9 },
-		{ { .epoch = 7 }, 9 },
-		/* The controller has recovered from old copies. */
-		{ { .epoch = 8, .level = 4, .partial = true }, 4 },
-		{ { .epoch = 9, .partial = true }, 0 },
+	static const struct kbr_cluster_change low[] = {
+		{ .epoch = 6, .has_level = true, .level = KBR_CLUSTER_LEVEL_MIN - 1 },
+		{ .epoch = 6, .has_level = true },
+		{ .epoch = 6, .partial = true },
 	};
-	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_broker *broker;
+	char *text, *level;
 	unsigned int i;
+	size_t len;
 
+	kbr_test_stop(tb);
+	KUNIT_ASSERT_EQ(test, kbr_checkpoint_read(tb->dir, "meta.properties", 999, &text, &len), 0);
+	level = strstr(text, "cluster.level=10\n");
+	KUNIT_ASSERT_NOT_NULL(test, level);
+	memcpy(strchr(level, '='), "= 3", 3);
+	KUNIT_EXPECT_EQ(test, kbr_checkpoint_replace(tb->dir, "meta.properties", text, len), 0);
+	kvfree(text);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	for (i = 0; i < ARRAY_SIZE(steps); i++)
-		KUNIT_EXPECT_EQ(test, kbr_cluster_test_level_after(tb, &steps[i].change),
-				steps[i].level);
+	broker = kbr_test_get(tb);
+	for (i = 0; i < ARRAY_SIZE(low); i++) {
+		KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &low[i]), -EOPNOTSUPP);
+		KUNIT_EXPECT_NOT_NULL(test, strstr(tb->why.text, "below level 10"));
+	}
+	KUNIT_EXPECT_TRUE(test, kbr_cluster_is_waiting(broker));
+	KUNIT_EXPECT_EQ(test, kbr_cluster_level(broker), 0U);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_check_level(broker, 0, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_check_level(broker, 11, NULL), -EAGAIN);
+
+	KUNIT_EXPECT_EQ(test, kbr_test_epoch(tb, 6), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_check_level(broker, 10, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_check_level(broker, 11, NULL), -EOPNOTSUPP);
+	kbr_broker_put(broker);
 	kbr_test_exit(tb);
 }
 
-/* Transactions need a cluster whose brokers all support them. */
-static void kbr_cluster_test_txns(struct kunit *test)
+/* __consumer_offsets is compacted whatever its stored configs say, and no request changes that. */
+static void kbr_cluster_test_offsets_policy(struct kunit *test)
 {
-	struct kbr_cluster_change change = { .epoch = -1, .level = KBR_CLUSTER_TXNS };
+	struct kbr_topic_params params = {
+		.name = KBR_OFFSETS_TOPIC, .partitions = 1, .replication_factor = 1,
+		.id = kbr_test_cluster_id,
+	};
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_topic_change change = { .partitions = -1 };
 	struct kbr_broker *broker = kbr_test_get(tb);
+	struct kbr_topic *topic;
+	u32 op = 0;
+	int err;
 
-	KUNIT_EXPECT_FALSE(test, kbr_txns_supported(broker));
-	KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &change), 0);
-	KUNIT_EXPECT_TRUE(test, kbr_txns_supported(broker));
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&params.configs, "cleanup.policy", "delete"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_copy(&change.set, &params.configs), 0);
+	err = kbr_topic_create(broker, &params, &op, &tb->why);
+	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(tb, err, op), 0);
+	topic = kbr_test_topic(tb, KBR_OFFSETS_TOPIC);
+	KUNIT_ASSERT_NOT_NULL(test, topic);
+	KUNIT_EXPECT_TRUE(test, topic->config.log.compact);
+	KUNIT_EXPECT_EQ(test, kbr_topic_alter(broker, topic->name, &change, &op, NULL), -EPERM);
+	change.id = params.id;
+	err = kbr_topic_alter(broker, topic->name, &change, &op, &tb->why);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, err, op), 0);
+	KUNIT_EXPECT_TRUE(test, topic->config.log.compact);
+	kbr_config_set_free(&change.set);
+	kbr_topic_put(topic);
 	kbr_broker_put(broker);
 	kbr_test_exit(tb);
 }
@@ -835,6 +845,7 @@ static void kbr_request_test_join(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_member(test, "min.insync.replicas", "2");
 	struct kbr_replica_fetch fetch = { .id = 2, .broker_epoch = 12, .offset = 1,
+					   .partition_epoch = 2,
 					   .last_epoch = 1, .leader_epoch = 2, .hw = -1 };
 	struct kbr_replica_state state = { .leader = 1, .leader_epoch = 1, .partition_epoch = 1,
 					   .replicas = { 2, { 1, 2 } }, .isr = { 1, { 1 } } };
@@ -917,7 +928,8 @@ static void kbr_test_lead_begin(struct kunit *test, struct kbr_test_lead *lead)
 
 	*lead = (struct kbr_test_lead) {
 		.tb = kbr_test_member(test, NULL, NULL),
-		.fetch = { .id = 2, .broker_epoch = 12, .last_epoch = 1, .leader_epoch = 1, .hw = -1 },
+		.fetch = { .id = 2, .broker_epoch = 12, .last_epoch = 1, .leader_epoch = 1, .hw = -1,
+			   .partition_epoch = S32_MAX },
 		.p = { .acks = KBR_ACKS_LEADER, .nowait = true },
 	};
 	kbr_test_decide(lead->tb);
@@ -1010,7 +1022,7 @@ static void kbr_request_test_returns(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(lead.part->topic->broker, &peer, NULL, &lead.tb->why), 0);
 	KUNIT_ASSERT_EQ(test, kbr_replica_apply(lead.part, &state, &lead.tb->why), 0);
 	lead.fetch.last_epoch = -1;
-	lead.fetch.has_partition_epoch = true;
+	lead.fetch.partition_epoch = 0;
 	for (; lead.fetch.partition_epoch < state.partition_epoch; lead.fetch.partition_epoch++) {
 		kbr_test_lead_fetched(&lead, 0, 0);
 		kbr_replica_check_followers(lead.part, lead.now_ms);
@@ -1330,7 +1342,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_request_test_refused),
 	KUNIT_CASE(kbr_request_test_second),
 	KUNIT_CASE(kbr_cluster_test_level),
-	KUNIT_CASE(kbr_cluster_test_txns),
+	KUNIT_CASE(kbr_cluster_test_offsets_policy),
 	KUNIT_CASE(kbr_cluster_test_async),
 	KUNIT_CASE(kbr_request_test_deadline),
 	KUNIT_CASE(kbr_request_test_change),

@@ -79,7 +79,7 @@ struct kbr_lnk_test {
  * @local_start: if not 0, the partition is tiered, and the leader's disk begins here
  * @remote_end: with @local_start
  * @floor_lost: with @local_start: the leader does not know its floor, and @start is 0
- * @history: with @local_start: the leader's history, or NULL below level 10
+ * @history: with @local_start: the leader's history; NULL is an empty one
  * @omits: the response has only the checksum of @history
  * @prior_epoch: with @history: the epoch before @local_start
  * @records: what comes, NULL null
@@ -212,17 +212,15 @@ static void kbr_lnk_put_part(const struct kbr_lnk_answer *answer, struct kbr_wir
 		kbr_put_tags(w);
 	}
 	if (answer->local_start) {
-		const char *history = answer->history;
-		size_t len = history && !answer->omits ? strlen(history) : 0;
+		const char *history = answer->history ?: "";
+		size_t len = answer->omits ? 0 : strlen(history);
 
-		kbr_put_tag(w, KBR_TAG_FETCH_TIER, (history ? 5 : 4) * sizeof(s64) + len);
+		kbr_put_tag(w, KBR_TAG_FETCH_TIER, 5 * sizeof(s64) + len);
 		kbr_put_s64(w, answer->local_start);
 		kbr_put_s64(w, answer->remote_end);
 		kbr_put_s64(w, 100 * answer->remote_end);
 		kbr_put_s64(w, answer->floor_lost ? -1 : answer->start);
-		if (!history)
-			return;
-		kbr_put_s32(w, answer->prior_epoch);
+		kbr_put_s32(w, answer->history ? answer->prior_epoch : -1);
 		kbr_put_s32(w, kbr_crc32c(0, history, strlen(history)));
 		kbr_put_raw(w, history, len);
 	}
@@ -900,9 +898,6 @@ static void kbr_lnk_test_defer(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_cluster_create(broker, "a cluster's id!"), 0);
 	kbr_lnk_ask(lt);
-	broker->cluster->level = KBR_CLUSTER_DEFERS - 1;
-	KUNIT_EXPECT_FALSE_MSG(test, kbr_lnk_defers(lt), "in a cluster with older brokers");
-	broker->cluster->level = KBR_CLUSTER_DEFERS;
 	KUNIT_EXPECT_TRUE(test, kbr_lnk_defers(lt));
 	add_wait_queue(&lt->part->wait, &wait);
 	KUNIT_EXPECT_FALSE_MSG(test, kbr_replica_allow_defer(lt->part, 2), "with a waiter");
@@ -1427,31 +1422,13 @@ static void kbr_lnk_test_mutations(struct kunit *test)
 
 /* ---- the topic that is meant ---- */
 
-/* A link of @ops to node 2, which has proved itself and serves @key up to version @newest */
-static struct kbr_link *kbr_lnk_greeted(struct kbr_lnk_test *lt, const struct kbr_link_ops *ops,
-					s16 key, s16 newest)
+/* A link of @ops to node 2, which has proved itself */
+static struct kbr_link *kbr_lnk_greeted(struct kbr_lnk_test *lt, const struct kbr_link_ops *ops)
 {
 	struct kbr_link *link = kbr_link_create(&lt->fetcher, ops, 2);
-	struct kbr_wire_writer w;
 
 	KUNIT_ASSERT_NOT_NULL(lt->test, link);
-	link->state = KBR_LINK_ASKING;
-	kbr_wire_writer_init(&w, 100, false);
-	kbr_put_s32(&w, 0);
-	kbr_put_s16(&w, 0);
-	kbr_put_count(&w, 2);
-	kbr_put_s16(&w, key);
-	kbr_put_s16(&w, 0);
-	kbr_put_s16(&w, newest);
-	/* one that this broker has never heard of */
-	kbr_put_s16(&w, 99);
-	kbr_put_s16(&w, 0);
-	kbr_put_s16(&w, 99);
-	KUNIT_ASSERT_EQ(lt->test, w.err, 0);
-	KUNIT_EXPECT_EQ(lt->test, kbr_link_take_greeting(link, w.buf, w.len - 1), -EPROTO);
-	KUNIT_EXPECT_EQ(lt->test, kbr_link_take_greeting(link, w.buf, w.len), 0);
-	KUNIT_EXPECT_EQ(lt->test, link->state, KBR_LINK_READY);
-	kbr_wire_writer_free(&w);
+	link->state = KBR_LINK_READY;
 	return link;
 }
 
@@ -1507,7 +1484,7 @@ static struct kbr_forwarded *kbr_lnk_forward(struct kbr_lnk_test *lt)
 	return forwarded;
 }
 
-/* A write that is forwarded names the topic by its id, to brokers that know how. */
+/* A write that is forwarded names the topic by its id. */
 static void kbr_lnk_test_forward(struct kunit *test)
 {
 	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
@@ -1516,47 +1493,43 @@ static void kbr_lnk_test_forward(struct kunit *test)
 	struct kbr_wire_writer w;
 	struct kbr_link *link;
 	struct kbr_str name;
-	s16 version;
 
-	for (version = 8; version <= 9; version++) {
-		forwarded = kbr_lnk_forward(lt);
-		link = kbr_lnk_greeted(lt, &kbr_forward_ops, KBR_API_PRODUCE, version == 8 ? 8 : 13);
-		r = kbr_lnk_sent(lt, link, KBR_API_PRODUCE, version);
-		KUNIT_EXPECT_EQ(test, kbr_get_nullable_string(&r).len, -1);
-		KUNIT_EXPECT_EQ(test, kbr_get_s16(&r), KBR_ACKS_ALL);
-		kbr_get_s32(&r);
-		KUNIT_EXPECT_EQ(test, kbr_get_count(&r), 1);
-		name = kbr_get_string(&r);
-		KUNIT_EXPECT_TRUE(test, kbr_str_equal(&name, "t"));
-		KUNIT_EXPECT_EQ(test, kbr_get_count(&r), 1);
-		KUNIT_EXPECT_EQ(test, kbr_get_s32(&r), 0);
-		KUNIT_EXPECT_EQ(test, kbr_get_bytes(&r).len, (s32)lt->len);
-		if (version == 9)
-			kbr_lnk_expect_meant(lt, &r);
+	forwarded = kbr_lnk_forward(lt);
+	link = kbr_lnk_greeted(lt, &kbr_forward_ops);
+	r = kbr_lnk_sent(lt, link, KBR_API_PRODUCE, 9);
+	KUNIT_EXPECT_EQ(test, kbr_get_nullable_string(&r).len, -1);
+	KUNIT_EXPECT_EQ(test, kbr_get_s16(&r), KBR_ACKS_ALL);
+	kbr_get_s32(&r);
+	KUNIT_EXPECT_EQ(test, kbr_get_count(&r), 1);
+	name = kbr_get_string(&r);
+	KUNIT_EXPECT_TRUE(test, kbr_str_equal(&name, "t"));
+	KUNIT_EXPECT_EQ(test, kbr_get_count(&r), 1);
+	KUNIT_EXPECT_EQ(test, kbr_get_s32(&r), 0);
+	KUNIT_EXPECT_EQ(test, kbr_get_bytes(&r).len, (s32)lt->len);
+	kbr_lnk_expect_meant(lt, &r);
 
-		kbr_wire_writer_init(&w, 200, version == 9);
-		kbr_put_s32(&w, link->correlation);
-		kbr_put_tags(&w);
-		kbr_put_count(&w, 1);
-		kbr_put_string(&w, "t");
-		kbr_put_count(&w, 1);
-		kbr_put_s32(&w, 0);
-		kbr_put_s16(&w, 0);
-		kbr_put_s64(&w, 100 + version);
-		kbr_put_s64(&w, -1);
-		kbr_put_s64(&w, 0);
-		kbr_put_count(&w, 0);
-		kbr_put_string(&w, NULL);
-		kbr_put_tags(&w);
-		kbr_put_tags(&w);
-		kbr_put_s32(&w, 0);
-		kbr_put_tags(&w);
-		KUNIT_EXPECT_EQ(test, kbr_lnk_take_all(link, &w), 0);
-		KUNIT_EXPECT_EQ(test, kbr_forwarded_fate(forwarded), 1);
-		KUNIT_EXPECT_EQ(test, forwarded->base_offset, 100 + version);
-		kbr_forwarded_put(forwarded);
-		kbr_link_free(link);
-	}
+	kbr_wire_writer_init(&w, 200, true);
+	kbr_put_s32(&w, link->correlation);
+	kbr_put_tags(&w);
+	kbr_put_count(&w, 1);
+	kbr_put_string(&w, "t");
+	kbr_put_count(&w, 1);
+	kbr_put_s32(&w, 0);
+	kbr_put_s16(&w, 0);
+	kbr_put_s64(&w, 109);
+	kbr_put_s64(&w, -1);
+	kbr_put_s64(&w, 0);
+	kbr_put_count(&w, 0);
+	kbr_put_string(&w, NULL);
+	kbr_put_tags(&w);
+	kbr_put_tags(&w);
+	kbr_put_s32(&w, 0);
+	kbr_put_tags(&w);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take_all(link, &w), 0);
+	KUNIT_EXPECT_EQ(test, kbr_forwarded_fate(forwarded), 1);
+	KUNIT_EXPECT_EQ(test, forwarded->base_offset, 109);
+	kbr_forwarded_put(forwarded);
+	kbr_link_free(link);
 	kbr_lnk_end(lt);
 }
 
@@ -1575,48 +1548,41 @@ static void kbr_lnk_call(struct work_struct *work)
 				    KBR_TEST_PATIENCE_MS);
 }
 
-/* A call in a version that the other broker does not serve comes back at once. */
+/* A call is sent in its version, and its caller gets the response. */
 static void kbr_lnk_test_call(struct kunit *test)
 {
 	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
 	struct kbr_lnk_caller caller = { .broker = lt->topic->broker };
 	struct kbr_wire_writer w;
 	struct kbr_link *link;
-	s16 newest;
 
-	for (newest = 1; newest <= 2; newest++) {
-		link = kbr_lnk_greeted(lt, &kbr_call_ops, KBR_API_DELETE_RECORDS, newest);
-		caller.call = kbr_call_new(2, KBR_API_DELETE_RECORDS, 2);
-		KUNIT_ASSERT_NOT_NULL(test, caller.call);
-		kbr_put_count(&caller.call->body, 0);
-		kbr_put_s32(&caller.call->body, 0);
-		kbr_put_tags(&caller.call->body);
-		INIT_WORK_ONSTACK(&caller.work, kbr_lnk_call);
-		queue_work(system_unbound_wq, &caller.work);
-		KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_calls_wait_for(caller.broker, 2, false)));
-		if (newest == 2) {
-			kbr_lnk_sent(lt, link, KBR_API_DELETE_RECORDS, 2);
-			kbr_wire_writer_init(&w, 200, true);
-			kbr_put_s32(&w, link->correlation);
-			kbr_put_tags(&w);
-			kbr_put_s32(&w, 0);
-			kbr_put_count(&w, 0);
-			kbr_put_tags(&w);
-			KUNIT_EXPECT_EQ(test, kbr_lnk_take_all(link, &w), 0);
-		} else {
-			KUNIT_EXPECT_FALSE(test, link->ops->put(link));
-		}
-		flush_work(&caller.work);
-		destroy_work_on_stack(&caller.work);
-		KUNIT_EXPECT_EQ(test, caller.err, newest == 2 ? 0 : -EPROTONOSUPPORT);
-		KUNIT_EXPECT_EQ(test, caller.call->len, newest == 2 ? 6 : 0);
-		kbr_call_put(caller.call);
-		kbr_link_free(link);
-	}
+	link = kbr_lnk_greeted(lt, &kbr_call_ops);
+	caller.call = kbr_call_new(2, KBR_API_DELETE_RECORDS, 2);
+	KUNIT_ASSERT_NOT_NULL(test, caller.call);
+	kbr_put_count(&caller.call->body, 0);
+	kbr_put_s32(&caller.call->body, 0);
+	kbr_put_tags(&caller.call->body);
+	INIT_WORK_ONSTACK(&caller.work, kbr_lnk_call);
+	queue_work(system_unbound_wq, &caller.work);
+	KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_calls_wait_for(caller.broker, 2, false)));
+	kbr_lnk_sent(lt, link, KBR_API_DELETE_RECORDS, 2);
+	kbr_wire_writer_init(&w, 200, true);
+	kbr_put_s32(&w, link->correlation);
+	kbr_put_tags(&w);
+	kbr_put_s32(&w, 0);
+	kbr_put_count(&w, 0);
+	kbr_put_tags(&w);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take_all(link, &w), 0);
+	flush_work(&caller.work);
+	destroy_work_on_stack(&caller.work);
+	KUNIT_EXPECT_EQ(test, caller.err, 0);
+	KUNIT_EXPECT_EQ(test, caller.call->len, 6);
+	kbr_call_put(caller.call);
+	kbr_link_free(link);
 	kbr_lnk_end(lt);
 }
 
-/* Markers go in the newest version that the other broker serves, whatever this one offers to its clients. */
+/* Markers go in the version that tells the transaction version. */
 static void kbr_lnk_test_markers(struct kunit *test)
 {
 	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
@@ -1627,19 +1593,15 @@ static void kbr_lnk_test_markers(struct kunit *test)
 	struct kbr_txn_msg *msg;
 	struct kbr_txn_progress progress = {};
 	struct kbr_link *link;
-	s16 newest;
 
-	KUNIT_EXPECT_TRUE(test, kbr_txn_marker_ops.versions);
 	KUNIT_ASSERT_TRUE(test, kbr_test_until(!kbr_txn_init(lt->topic->broker, &progress, &who, 1000, &producer)));
-	for (newest = 1; newest <= 3; newest++) {
-		link = kbr_lnk_greeted(lt, &kbr_txn_marker_ops, KBR_API_WRITE_TXN_MARKERS, newest);
-		msg = kbr_txn_outbox_markers(progress.txn, 2, &marker, kbr_txn_set_add(NULL, &item, 1));
-		KUNIT_ASSERT_NOT_NULL(test, msg);
-		kbr_lnk_sent(lt, link, KBR_API_WRITE_TXN_MARKERS, min_t(s16, newest, 2));
-		link->ops->closed(link);
-		kbr_txn_msg_put(msg);
-		kbr_link_free(link);
-	}
+	link = kbr_lnk_greeted(lt, &kbr_txn_marker_ops);
+	msg = kbr_txn_outbox_markers(progress.txn, 2, &marker, kbr_txn_set_add(NULL, &item, 1));
+	KUNIT_ASSERT_NOT_NULL(test, msg);
+	kbr_lnk_sent(lt, link, KBR_API_WRITE_TXN_MARKERS, 2);
+	link->ops->closed(link);
+	kbr_txn_msg_put(msg);
+	kbr_link_free(link);
 	kbr_txn_progress_drop(&progress);
 	kbr_lnk_end(lt);
 }
@@ -1796,10 +1758,10 @@ static struct kbr_fetcher *kbr_lnk_own_fetcher(struct kbr_lnk_test *lt)
 	return fetcher;
 }
 
-/* The leader ends a greeting with @len bytes: its clock, and how many links it takes. */
-static u8 kbr_lnk_allowed(struct kbr_lnk_test *lt, size_t len)
+/* The leader ends a greeting with its clock, and the number of @links that it takes. */
+static u8 kbr_lnk_allowed(struct kbr_lnk_test *lt, u8 links)
 {
-	u8 bytes[sizeof(__be64) + 1] = { [sizeof(__be64)] = 3 };
+	u8 bytes[sizeof(__be64) + 1] = { [sizeof(__be64)] = links };
 	struct kbr_wire_writer w;
 
 	put_unaligned_be64(kbr_clock_now_ms(), bytes);
@@ -1807,7 +1769,7 @@ static u8 kbr_lnk_allowed(struct kbr_lnk_test *lt, size_t len)
 	kbr_put_s32(&w, lt->link->correlation);
 	kbr_put_s16(&w, 0);
 	kbr_put_string(&w, NULL);
-	kbr_put_bytes(&w, bytes, len);
+	kbr_put_bytes(&w, bytes, sizeof(bytes));
 	lt->link->state = KBR_LINK_PROVING;
 	KUNIT_EXPECT_EQ(lt->test, kbr_link_take_greeting(lt->link, w.buf, w.len), 0);
 	kbr_wire_writer_free(&w);
@@ -1819,7 +1781,7 @@ static struct kbr_link *kbr_lnk_link_of(struct kbr_partition *part)
 	return rcu_dereference_protected(part->replicas->fetched, true)->link;
 }
 
-/* Partitions are spread over as many links as the leader takes. One of 0.3.0 or before takes one. */
+/* Partitions are spread over as many links as the leader takes. */
 static void kbr_lnk_test_spread(struct kunit *test)
 {
 	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
@@ -1829,11 +1791,11 @@ static void kbr_lnk_test_spread(struct kunit *test)
 	kbr_fetcher()->follow(lt->other, 2);
 	WRITE_ONCE(lt->topic->broker->config.replica_fetchers, KBR_FETCH_LINKS_MAX);
 	first = kbr_lnk_link_of(lt->part);
-	first->allowed = kbr_lnk_allowed(lt, 0);
+	first->allowed = kbr_lnk_allowed(lt, 1);
 	kbr_fetcher_spread(first);
 	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), first);
 
-	first->allowed = kbr_lnk_allowed(lt, sizeof(__be64) + 1);
+	first->allowed = kbr_lnk_allowed(lt, 3);
 	kbr_fetcher_spread(first);
 	KUNIT_EXPECT_EQ(test, first->spread.count, 3);
 	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->part), first);
@@ -1845,8 +1807,8 @@ static void kbr_lnk_test_spread(struct kunit *test)
 	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->part), first);
 	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), second);
 
-	/* The leader comes back with an older version, and any link may be the first to learn that. */
-	second->allowed = kbr_lnk_allowed(lt, sizeof(__be64));
+	/* The leader comes back and takes fewer links. Any link may learn that first. */
+	second->allowed = kbr_lnk_allowed(lt, 1);
 	kbr_fetcher_spread(second);
 	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), first);
 	KUNIT_EXPECT_EQ(test, first->count, 2);

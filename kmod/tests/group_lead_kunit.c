@@ -82,6 +82,7 @@ static void kbr_gle_follow(struct kbr_gle_test *lt)
 	s64 end = kbr_log_end(&lt->part->log);
 	struct kbr_replica_diverging diverging;
 	struct kbr_replica_fetch fetch = {
+		.partition_epoch = S32_MAX,
 		.id = 2,
 		.broker_epoch = 12,
 		.leader_epoch = lt->state.leader_epoch,

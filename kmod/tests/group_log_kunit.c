@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * How groups are stored: partitions of __consumer_offsets are rewritten, also with a stop,
+ * How groups are stored: partitions of __consumer_offsets are compacted, also with
  * a crash or a disk failure in between; incomplete loads; memory limits, accounting and
  * failing allocations.
  */
@@ -20,7 +20,7 @@
 #include "ops/undelete.h"
 
 #define KBR_GL_PARTS		8
-/* With so many bytes of metadata each, so many commits are well over what is not worth writing anew */
+/* With so many bytes of metadata each, so many commits are well worth compacting */
 #define KBR_GL_METADATA		4000
 #define KBR_GL_ROUNDS		40
 
@@ -98,49 +98,20 @@ static void kbr_gl_expect(struct kbr_group_test *gt, s64 least, s64 most)
 	}
 }
 
-/* What is dead is removed, what lives is there after a restart: offsets, members, the generation. */
-static void kbr_gl_test_rewrite(struct kunit *test)
-{
-	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
-	struct kbr_gt_member a = { .gt = gt };
-	s64 offset = 0, end, start = 0;
-	unsigned int i;
-
-	kbr_gt_stable(test, &a);
-	for (i = 0; i < 4; i++) {
-		kbr_gl_fill(gt, gt->group, &a, commit, &offset, KBR_GL_ROUNDS);
-		end = kbr_log_end(&kbr_gt_log(gt)->log);
-		kbr_groups_upkeep(gt->broker, gt->now);
-		KUNIT_EXPECT_EQ(test, kbr_log_start(&kbr_gt_log(gt)->log), end);
-		KUNIT_EXPECT_GT(test, end, start);
-		start = end;
-		/* nothing is dead any more */
-		end = kbr_log_end(&kbr_gt_log(gt)->log);
-		kbr_groups_upkeep(gt->broker, gt->now);
-		KUNIT_EXPECT_EQ(test, kbr_log_end(&kbr_gt_log(gt)->log), end);
-		kbr_gl_expect(gt, offset, offset);
-		kbr_gt_restart(gt, i & 1);
-		kbr_gl_expect(gt, offset, offset);
-		KUNIT_EXPECT_EQ(test, (int)kbr_gt_state(gt), (int)KBR_GROUP_STABLE);
-		KUNIT_EXPECT_EQ(test, kbr_gt_beat(&a), 0);
-	}
-	kbr_gt_end(gt);
-}
-
-/* On a broker without a cluster what is dead goes by compaction; a start finds the same. */
+/* Compaction removes what is dead, and a start finds the offsets, members and generation. */
 static void kbr_gl_test_compact(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
+	struct kbr_gt_member a = { .gt = gt };
 	s64 offset = 0;
 	unsigned int i;
 
-	gt->compact = true;
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&gt->tb->configs, "log.cleaner.backoff.ms", "1"), 0);
 	kbr_gt_restart(gt, false);
+	kbr_gt_stable(test, &a);
 	for (i = 0; i < 4; i++) {
-		kbr_gl_fill(gt, gt->group, NULL, commit, &offset, KBR_GL_ROUNDS);
+		kbr_gl_fill(gt, gt->group, &a, commit, &offset, KBR_GL_ROUNDS);
 		kbr_groups_upkeep(gt->broker, gt->now);
 		kbr_broker_write_checkpoints(gt->broker);
 		KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_log_size(&kbr_gt_log(gt)->log) <
@@ -149,6 +120,8 @@ static void kbr_gl_test_compact(struct kunit *test)
 		kbr_gl_expect(gt, offset, offset);
 		kbr_gt_restart(gt, i & 1);
 		kbr_gl_expect(gt, offset, offset);
+		KUNIT_EXPECT_EQ(test, (int)kbr_gt_state(gt), (int)KBR_GROUP_STABLE);
+		KUNIT_EXPECT_EQ(test, kbr_gt_beat(&a), 0);
 	}
 	kbr_gt_end(gt);
 }
@@ -298,50 +271,8 @@ static void kbr_gl_test_undelete(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
-/** struct kbr_gl_upkeep - upkeep beside the test */
-struct kbr_gl_upkeep {
-	struct work_struct work;
-	struct kbr_group_test *gt;
-};
-
-static void kbr_gl_upkeep_work(struct work_struct *work)
-{
-	struct kbr_group_test *gt = container_of(work, struct kbr_gl_upkeep, work)->gt;
-
-	kbr_groups_upkeep(gt->broker, gt->now);
-}
-
-/* A stop finds no groups any more: the rewriter must not take that for nothing that lives. */
-static void kbr_gl_test_rewrite_stop(struct kunit *test)
-{
-	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
-	struct kbr_gl_upkeep upkeep = { .gt = gt };
-	struct kbr_groups *groups = gt->broker->groups;
-	s64 offset = 0;
-
-	kbr_gl_fill(gt, gt->group, NULL, commit, &offset, KBR_GL_ROUNDS);
-	/* it waits for the disk before it looks at the groups */
-	kbr_ram_hold_syncs(gt->tb->dir, true);
-	KUNIT_EXPECT_FALSE(test, kbr_gl_begin(gt, gt->group, NULL, commit, offset + 1));
-	INIT_WORK_ONSTACK(&upkeep.work, kbr_gl_upkeep_work);
-	queue_work(gt->broker->work_wq, &upkeep.work);
-	msleep(50);
-	/* the stop's first step */
-	WRITE_ONCE(groups->coord.state, KBR_COORD_STOPPED);
-	kbr_ram_hold_syncs(gt->tb->dir, false);
-	flush_work(&upkeep.work);
-	destroy_work_on_stack(&upkeep.work);
-	WRITE_ONCE(groups->coord.state, KBR_COORD_READY);
-	KUNIT_EXPECT_EQ(test, kbr_log_start(&kbr_gt_log(gt)->log), 0LL);
-	kbr_group_wait_drop(&commit->wait);
-	kbr_gt_restart(gt, false);
-	kbr_gl_expect(gt, offset, offset + 1);
-	kbr_gt_end(gt);
-}
-
-/* The disk fails at each of the rewriter's steps, and the power then: nothing is lost. */
-static void kbr_gl_test_rewrite_crash(struct kunit *test)
+/* The disk fails at each step of closing a segment, and the power then: nothing is lost. */
+static void kbr_gl_test_roll_crash(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
@@ -367,7 +298,7 @@ static void kbr_gl_test_rewrite_crash(struct kunit *test)
 /*
  * Groups "g" and "h" are in the two partitions of __consumer_offsets, and both have
  * enough that is dead. What of the first can't be read, or understood, stays where
- * it is; the other is written anew.
+ * it is.
  */
 static void kbr_gl_fill_other(struct kbr_group_test *gt, struct kbr_gl_commit *commit,
 			      unsigned int rounds)
@@ -385,14 +316,12 @@ static void kbr_gl_fill_other(struct kbr_group_test *gt, struct kbr_gl_commit *c
 
 static void kbr_gl_expect_kept(struct kbr_group_test *gt, struct kbr_gl_commit *commit)
 {
-	struct kbr_partition *other = kbr_topic_partition(gt->broker->groups->coord.topic, 0);
 	struct kunit *test = gt->tb->test;
 
 	KUNIT_ASSERT_EQ(test, gt->group->partition, 1U);
 	kbr_gl_fill_other(gt, commit, KBR_GL_ROUNDS);
 	kbr_groups_upkeep(gt->broker, gt->now);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&kbr_gt_log(gt)->log), 0LL);
-	KUNIT_EXPECT_GT(test, kbr_log_start(&other->log), 0LL);
 }
 
 /* There is no room for all of them: what was not kept in memory is loaded another time. */
@@ -454,7 +383,6 @@ static void kbr_gl_test_damaged_load(struct kunit *test)
 	gt->group = kbr_group_find(gt->broker, &name, true, &code);
 	KUNIT_EXPECT_EQ(test, code, KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	topic = kbr_test_topic(gt->tb, KBR_OFFSETS_TOPIC);
-	WRITE_ONCE(topic->config.log.compact, false);
 	kbr_groups_upkeep(gt->broker, gt->now);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&kbr_topic_partition(topic, 1)->log), 0LL);
 	kbr_topic_put(topic);
@@ -698,14 +626,12 @@ static void kbr_gl_test_no_memory(struct kunit *test)
 #endif
 
 static struct kunit_case kbr_gl_cases[] = {
-	KUNIT_CASE(kbr_gl_test_rewrite),
 	KUNIT_CASE(kbr_gl_test_compact),
 	KUNIT_CASE(kbr_gl_test_other_topic),
 	KUNIT_CASE(kbr_gl_test_undelete),
 	KUNIT_CASE(kbr_gl_test_lacking),
 	KUNIT_CASE(kbr_gl_test_condemned),
-	KUNIT_CASE(kbr_gl_test_rewrite_stop),
-	KUNIT_CASE(kbr_gl_test_rewrite_crash),
+	KUNIT_CASE(kbr_gl_test_roll_crash),
 	KUNIT_CASE(kbr_gl_test_short_load),
 	KUNIT_CASE(kbr_gl_test_damaged_load),
 	KUNIT_CASE(kbr_gl_test_delete_pending),

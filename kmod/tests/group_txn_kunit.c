@@ -65,7 +65,6 @@ static void kbr_gtx_test_restart(struct kunit *test)
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	unsigned int i;
 
-	gt->compact = true;
 	for (i = 0; i < 4; i++) {
 		KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 10 * i + 1), 0);
 		KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 8, 1, 10 * i + 2), 0);
@@ -100,7 +99,6 @@ static void kbr_gtx_compact_open(struct kunit *test, bool commit)
 	s64 open, i;
 	u64 size;
 
-	gt->compact = true;
 	kbr_gt_restart(gt, false);
 	for (i = 1; i <= 5; i++)
 		KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, i), 0);

@@ -92,6 +92,7 @@ static void kbr_near_end(struct kbr_near_test *nt)
 static void kbr_near_fetched(struct kbr_near_test *nt, s32 id, s64 start, s64 end, s64 hw)
 {
 	struct kbr_replica_fetch fetch = {
+		.partition_epoch = S32_MAX,
 		.id = id,
 		.broker_epoch = 10 + id,
 		.leader_epoch = nt->state.leader_epoch,

@@ -6,9 +6,7 @@
 #include <linux/string.h>
 
 #include "auth/quota.h"
-#include "broker/cluster.h"
 #include "codec/kafka_error.h"
-#include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
 #include "ops/quota_ops.h"
 #include "tests/lib/server_test.h"
@@ -209,39 +207,6 @@ static void kbr_quota_test_api(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
-/* A cluster gets no quota that one of its brokers may not know. */
-static void kbr_quota_test_level(struct kunit *test)
-{
-	struct kbr_cluster_change join = { .has_id = true, .id = { 1 }, .secret_len = 16, .epoch = 5 };
-	struct kbr_quota_change *change = kunit_kzalloc(test, 2 * sizeof(*change), GFP_KERNEL);
-	struct kbr_entries_change none = { .restart = true, .index = 1 };
-	struct kbr_test_server *ts = kbr_test_server_begin(test);
-	struct kbr_broker *broker = ts->server.broker;
-	struct kbr_refusal why = {};
-	unsigned int i;
-	int err;
-	u32 op;
-
-	KUNIT_ASSERT_NOT_NULL(test, change);
-	change[0].entity.parts = BIT(KBR_QUOTA_CGROUP);
-	change[0].entity.name[KBR_QUOTA_CGROUP][0] = '/';
-	change[0].given = BIT(KBR_QUOTA_FETCH);
-	change[0].limits.limit[KBR_QUOTA_FETCH] = 1;
-	change[1].entity.parts = BIT(KBR_QUOTA_USER);
-	change[1].given = BIT(KBR_QUOTA_MUTATE);
-	change[1].limits.limit[KBR_QUOTA_MUTATE] = 1;
-	for (join.level = KBR_CLUSTER_ENTRIES; join.level <= KBR_CLUSTER_CGROUPS; join.level++) {
-		op = 0;
-		err = kbr_cluster_set(broker, &join, &op, NULL);
-		KUNIT_ASSERT_EQ(test, op ? kbr_test_wait_op(ts->tb, err, op) : err, 0);
-		KUNIT_ASSERT_EQ(test, kbr_entries_set(broker, &none, &why), 0);
-		for (i = 0; i < 2; i++)
-			KUNIT_EXPECT_EQ(test, kbr_quota_alter(broker, &change[i], true, &op, &why),
-					join.level < KBR_CLUSTER_CGROUPS ? -EOPNOTSUPP : 0);
-	}
-	kbr_test_server_end(ts);
-}
-
 #if IS_ENABLED(CONFIG_FAILSLAB)
 /* Each allocation fails once. The connection ends, or each item is answered under its own name. */
 static void kbr_quota_test_api_no_memory(struct kunit *test)
@@ -313,7 +278,6 @@ static struct kunit_case kbr_quota_test_cases[] = {
 	KUNIT_CASE(kbr_quota_test_order),
 	KUNIT_CASE(kbr_quota_test_waits),
 	KUNIT_CASE(kbr_quota_test_api),
-	KUNIT_CASE(kbr_quota_test_level),
 #if IS_ENABLED(CONFIG_FAILSLAB)
 	KUNIT_CASE(kbr_quota_test_api_no_memory),
 	KUNIT_CASE(kbr_quota_test_store_no_memory),

@@ -97,6 +97,7 @@ static int kbr_rep_elect(struct kbr_rep_test *rt, s32 leader)
 static int kbr_rep_fetch(struct kbr_rep_test *rt, s32 id, s64 offset, s64 synced)
 {
 	struct kbr_replica_fetch fetch = {
+		.partition_epoch = S32_MAX,
 		.id = id,
 		.broker_epoch = 10 + id,
 		.leader_epoch = rt->state.leader_epoch,
@@ -564,6 +565,7 @@ static void kbr_rep_cleaned(struct kunit *test, struct kbr_rep_test *rt, s32 id,
 {
 	s64 end = kbr_log_end(&rt->part->log);
 	struct kbr_replica_fetch fetch = {
+		.partition_epoch = S32_MAX,
 		.id = id,
 		.broker_epoch = 10 + id,
 		.leader_epoch = rt->state.leader_epoch,
@@ -596,7 +598,7 @@ static void kbr_replica_test_cleaned(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_replica_tombstones_below(rt.part), 5LL);
 	kbr_rep_cleaned(test, &rt, 2, 8);
 	KUNIT_EXPECT_EQ(test, kbr_replica_tombstones_below(rt.part), 6LL);
-	/* The topic is no longer compacted, or the follower's broker has an older version. */
+	/* The topic is no longer compacted. */
 	kbr_rep_cleaned(test, &rt, 2, -1);
 	KUNIT_EXPECT_EQ(test, kbr_replica_tombstones_below(rt.part), 0LL);
 	kbr_rep_cleaned(test, &rt, 2, 8);

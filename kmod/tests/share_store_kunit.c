@@ -305,7 +305,6 @@ static void kbr_sst_test_pages(struct kunit *test)
 {
 	struct kbr_sst st = kbr_sst_begin(test);
 
-	st.gt->compact = true;
 	KUNIT_EXPECT_EQ(test, kbr_sst_write_pages(&st, 8, 0, 0x1ab, 0), 0);
 	/* A write leaves the other pages as they are. */
 	KUNIT_EXPECT_EQ(test, kbr_sst_write_pages(&st, 8, 8, 0x204, 0x12), 0);

@@ -1652,7 +1652,7 @@ static struct kbr_txn_msg *kbr_tc_question(struct kbr_broker *broker, struct lis
 	if (!msg || !sent)
 		return msg;
 	kbr_wire_writer_init(&w, 1000, true);
-	kbr_txn_outbox_take(broker, 2, api->key, KBR_TXN_QUESTIONS_VERSION, &w, sent);
+	kbr_txn_outbox_take(broker, 2, api->key, &w, sent);
 	kbr_wire_reader_init(&r, w.buf, w.len, true);
 	WARN_ON(kbr_message_check(&r, api->request, KBR_TXN_QUESTIONS_VERSION));
 	kbr_wire_writer_free(&w);

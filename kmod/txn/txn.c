@@ -439,23 +439,6 @@ void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms)
 
 /* ---- the broker's coordinator ---- */
 
-bool kbr_txns_supported(const struct kbr_broker *broker)
-{
-	/* A broker that waits for its epoch may not know the cluster's level yet. Say yes, so that clients retry. */
-	return !kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
-	       kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS;
-}
-
-bool kbr_txns_offer_v2(const struct kbr_broker *broker)
-{
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS_V2;
-}
-
-bool kbr_txns_keep_markers(const struct kbr_broker *broker)
-{
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_OWED;
-}
-
 wait_queue_head_t *kbr_txns_wait_head(struct kbr_broker *broker)
 {
 	return &broker->txns->coord.wait;

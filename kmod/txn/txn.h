@@ -55,24 +55,14 @@ void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16]);
 /**
  * kbr_txns_topic_returns() - prepare for the undeletion of topic @name
  *
- * Aborts the open transactions that refer to the topic only by name, as those do that began while
- * kbr_txns_keep_markers() was false. The restored partitions may abort their open records, so a commit would be
- * partial.
+ * Aborts the open transactions that refer to the topic only by name, because their stored record
+ * has no topic id. The restored partitions may abort their open records, so a commit would
+ * be partial.
  */
 void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name);
 /** kbr_txns_upkeep() - abort transactions that have timed out, and expire unused ids */
 void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms);
 
-/** kbr_txns_supported() - may clients use transactions? In a cluster all brokers must support them */
-bool kbr_txns_supported(const struct kbr_broker *broker);
-/**
- * kbr_txns_offer_v2() - should clients use transaction.version 2? In a cluster all brokers must serve it
- *
- * Version 2 requests are served in any case: a client may have learnt of version 2 from another broker.
- */
-bool kbr_txns_offer_v2(const struct kbr_broker *broker);
-/** kbr_txns_keep_markers() - do all coordinators know topics by id, and keep the markers of deleted ones? */
-bool kbr_txns_keep_markers(const struct kbr_broker *broker);
 /** kbr_txns_ready() - check that __transaction_state is usable, as kbr_coord_ready(); wait on kbr_txns_wait_head() */
 int kbr_txns_ready(struct kbr_broker *broker, bool create);
 /** kbr_txns_loading() - true if the list of this broker's ids is incomplete, because it is loading or stopping */

@@ -409,7 +409,6 @@ static u32 kbr_txns_partitions(const struct kbr_broker *broker)
 
 const struct kbr_coord_ops kbr_txns_coord_ops = {
 	.topic = KBR_TXN_TOPIC,
-	.compact = true,
 	.whole = true,
 	.partitions = kbr_txns_partitions,
 	.record = kbr_txn_load_record,

@@ -150,7 +150,7 @@ static struct kbr_topic *kbr_txn_outbox_lookup(struct kbr_broker *broker, struct
 		return NULL;
 	for (count = kbr_get_count(r); count > 0; count--)
 		kbr_get_s32(r);
-	/* Brokers of older versions and administrators send no id. */
+	/* Administrators send no id. */
 	if (!kbr_get_identity(r, id))
 		return kbr_topic_lookup(broker, text);
 	topic = kbr_topic_lookup_id(broker, id);
@@ -216,8 +216,7 @@ static void kbr_txn_msg_write_topics(struct kbr_wire_writer *w,
 	}
 }
 
-static void kbr_txn_msg_write(struct kbr_wire_writer *w, const struct kbr_txn_msg *msg,
-			      s16 version)
+static void kbr_txn_msg_write(struct kbr_wire_writer *w, const struct kbr_txn_msg *msg)
 {
 	const struct kbr_txn_marker *marker = &msg->marker;
 
@@ -228,14 +227,14 @@ static void kbr_txn_msg_write(struct kbr_wire_writer *w, const struct kbr_txn_ms
 	/* This is verify_only for a question, and the transaction's result for a marker. */
 	kbr_put_bool(w, msg->key == KBR_API_ADD_PARTITIONS_TO_TXN ? !msg->add : marker->commit);
 	kbr_txn_msg_write_topics(w, msg);
-	if (msg->key == KBR_API_WRITE_TXN_MARKERS)
+	if (msg->key == KBR_API_WRITE_TXN_MARKERS) {
 		kbr_put_s32(w, marker->coordinator_epoch);
-	if (msg->key == KBR_API_WRITE_TXN_MARKERS && version >= KBR_TXN_MARKERS_VERSION)
 		kbr_put_s8(w, marker->raised ? KBR_TXN_VERSION_2 : 0);
+	}
 	kbr_put_tags(w);
 }
 
-void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key, s16 version,
+void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key,
 			 struct kbr_wire_writer *w, struct list_head *sent)
 {
 	struct kbr_txns *txns = broker->txns;
@@ -257,7 +256,7 @@ void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key, s16 version
 	}
 	kbr_put_count(w, count);
 	list_for_each_entry(msg, sent, node)
-		kbr_txn_msg_write(w, msg, version);
+		kbr_txn_msg_write(w, msg);
 	kbr_put_tags(w);
 }
 

@@ -26,7 +26,6 @@ struct kbr_txn_set;
 struct kbr_txn_who;
 
 /* The versions of WriteTxnMarkers and AddPartitionsToTxn that brokers send */
-#define KBR_TXN_MARKERS_VERSION_OLD	1
 #define KBR_TXN_MARKERS_VERSION		2
 #define KBR_TXN_QUESTIONS_VERSION	4
 
@@ -107,7 +106,7 @@ struct kbr_topic *kbr_txn_outbox_lookup_marked(struct kbr_broker *broker, struct
 /** kbr_txn_outbox_waits() - true if a message of API @key is queued for broker @to */
 bool kbr_txn_outbox_waits(struct kbr_broker *broker, s32 to, s16 key);
 /** kbr_txn_outbox_take() - encode the body of the next request to broker @to, and move its messages to @sent */
-void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key, s16 version,
+void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key,
 			 struct kbr_wire_writer *w, struct list_head *sent);
 /**
  * kbr_txn_outbox_answered() - decode the response at @r, and complete the messages in @sent

@@ -283,7 +283,7 @@ static bool kbr_txn_identify(struct kbr_broker *broker, struct kbr_txn_item *ite
 
 	if (kbr_str_copy(&item->topic, name, sizeof(name)))
 		return false;
-	if (!kbr_txns_keep_markers(broker) || kbr_topic_name_internal(name))
+	if (kbr_topic_name_internal(name))
 		return true;
 	topic = kbr_topic_lookup(broker, name);
 	if (!topic)

@@ -9,10 +9,10 @@
 #include "tap.h"
 
 /* Build the letter of @job, and read it back into @rec. Returns its batch. */
-static u8 *build(const struct kbr_record *job, s64 failed_ms, struct kbr_record *rec)
+static u8 *build(const struct kbr_record *job, struct kbr_record *rec)
 {
 	const struct kbr_dead_letter letter = {
-		.rec = *job, .topic = "t", .group = { "g", 1 }, .failed_ms = failed_ms, .reason = { "why", 3 },
+		.rec = *job, .topic = "t", .group = { "g", 1 }, .failed_ms = 1, .reason = { "why", 3 },
 	};
 	struct kbr_record_iter it;
 	struct kbr_batch batch;
@@ -37,10 +37,8 @@ static void test_headers(void)
 	for (count = KBR_RECORD_HEADERS_MAX - 9; count <= KBR_RECORD_HEADERS_MAX; count++) {
 		job.headers_count = count;
 		job.headers_len = 2 * count;
-		kvfree(build(&job, 1, &rec));
+		kvfree(build(&job, &rec));
 		expect_eq(rec.headers_count, count + 8 < KBR_RECORD_HEADERS_MAX ? count + 8 : KBR_RECORD_HEADERS_MAX);
-		kvfree(build(&job, 0, &rec));
-		expect_eq(rec.headers_count, count + 6 <= KBR_RECORD_HEADERS_MAX ? count + 6 : 0);
 	}
 }
 
@@ -49,7 +47,7 @@ static void test_largest(void)
 	u8 *value = calloc(1, KBR_BATCH_BYTES_MAX);
 	struct kbr_record job = { .timestamp = 7, .value = value, .value_len = KBR_BATCH_BYTES_MAX - 80 }, rec;
 
-	kvfree(build(&job, 1, &rec));
+	kvfree(build(&job, &rec));
 	expect_eq(rec.headers_count, 8);
 	expect_eq(rec.value_len, 0);
 	expect_eq(rec.timestamp, 7);

@@ -46,9 +46,7 @@ static bool delivers(struct model *m)
 
 static bool has_room(struct model *m, s64 more)
 {
-	if (m->waiting_max)
-		return count_jobs(m, false) + more <= m->waiting_max + 1;
-	return count_jobs(m, false) + count_jobs(m, true) + more <= m->limit;
+	return count_jobs(m, false) + more <= m->waiting_max + 1;
 }
 
 static void lock(struct cell *job, const struct kbr_share_actor *by)
@@ -333,7 +331,7 @@ int model_redrive(struct model *m, s64 offset)
 {
 	if (offset >= m->next || model_cell(m, offset)->state != KBR_JOB_FINISHED)
 		return -EALREADY;
-	if (!has_room(m, m->waiting_max ? 2 : 1))
+	if (!has_room(m, 2))
 		return -ENOBUFS;
 	become(model_cell(m, offset), KBR_JOB_AVAILABLE);
 	model_cell(m, offset)->unexamined = m->ordered;

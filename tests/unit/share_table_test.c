@@ -120,11 +120,10 @@ static void step_configure(struct twins *w)
 
 	w->rules = (struct kbr_share_rules){ 1 + below(7), 5 * below(3), below(50), below(3) };
 	m->limit = 1 + below(below(3) ? 60 : 5);
-	if (m->waiting_max || below(5))
-		m->waiting_max = 1 + below(below(5) ? 1000 : 20);
+	m->waiting_max = 1 + below(below(5) ? 1000 : 20);
 	w->table.limit = m->limit;
 	w->table.waiting_max = m->waiting_max;
-	ordered = m->waiting_max && below(3);
+	ordered = below(3);
 	expect_eq(kbr_share_table_order(&w->table, ordered), ordered && !m->ordered);
 	model_order(m, ordered);
 }
@@ -140,7 +139,7 @@ static void examine(struct twins *w, int records)
 	while (records-- && (offset = model_unexamined(m)) < m->cell[MODEL_OFFSETS - REACH].offset) {
 		cell = model_cell(m, offset);
 		key = m->ordered && cell->key ? (u64)cell->key << 8 | KBR_JOB_KEYED : KBR_JOB_KEYLESS;
-		due = cell->delay && m->waiting_max ? w->by.now + cell->delay : KBR_SHARE_NEVER;
+		due = cell->delay ? w->by.now + cell->delay : KBR_SHARE_NEVER;
 		if (offset >= m->next && !key && due == KBR_SHARE_NEVER) {
 			m->plain = offset + 1;
 			w->table.plain = m->plain;
@@ -266,8 +265,6 @@ static void step_withdraw(struct twins *w)
 	s64 first = below(3) ? pick_offset(w) : w->model.next + below(20), end = first + 1 + below(below(5) ? 3 : 20);
 	bool counted = below(2);
 
-	if (!w->model.waiting_max)
-		return;
 	if (below(2))
 		expect_eq(kbr_share_table_revoke(&w->table, first, end), model_revoke(&w->model, first, end));
 	else
@@ -321,7 +318,6 @@ static void send_write(struct twins *w)
 	w->write.len = 0;
 	kbr_share_table_put(&w->table, &w->write, &(struct kbr_share_origin){ 1, 0 }, w->wall_ms);
 	model_write(&w->model, false);
-	expect(w->model.waiting_max || !w->table.boundary);
 }
 
 /* After each record of the write, every job is stored as before or as written. Keep all records, or some if @torn. */

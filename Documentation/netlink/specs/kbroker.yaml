@@ -1628,8 +1628,7 @@ attribute-sets:
         type: binary
         doc: |
           Which objects in the remote storage have the records, as the service has
-          reported to the leader; it can be empty. Absent in dumps, and below cluster
-          level 10.
+          reported to the leader; it can be empty. Absent in dumps.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -2620,8 +2619,7 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          1 if share.paused is set at the leader, else 0. This and the next five are
-          absent in a cluster below level 7.
+          1 if share.paused is set at the leader, else 0.
       -
         name: waiting-room
         type: u64
@@ -2882,10 +2880,7 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          Highest level of a cluster that this module supports. From level 1 on,
-          replica-set accepts min-insync-replicas, adding and removing; from level 2
-          on, cluster-set accepts agreed-level, and replica-set accepts added-epoch; from
-          level 3 on, there is entry-set. Not in events.
+          Highest level of a cluster that this module supports. Not in events.
       -
         name: disk-full
         type: u8
@@ -2910,10 +2905,9 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          Level that all nodes of the cluster have agreed on. The broker stores it; it
-          is 0 if the broker has never received one. From level 2 on, topics can be
-          compacted; from level 3 on, the cluster has users, ACLs and quotas; from level
-          4 on, also quotas for cgroups and controller-mutation-rate. Not in events.
+          Level that all nodes of the cluster have agreed on. It is 0 until the broker
+          receives it or a broker-epoch after its start. cluster-set refuses a level
+          below 10 with EOPNOTSUPP. Not in events.
       -
         name: entries
         type: u64
@@ -2950,9 +2944,9 @@ attribute-sets:
         type: binary
         doc: |
           node.ids of the daemons that elect the controller: at most replicas-max
-          big-endian 32-bit numbers. They apply only together with controller, and a
-          module accepts them from level 5 on. The broker only reports them to Kafka
-          clients (DescribeQuorum). They are never in a reply.
+          big-endian 32-bit numbers. They apply only together with controller. The
+          broker only reports them to Kafka clients
+          (DescribeQuorum). They are never in a reply.
       -
         name: withdrawn
         type: u8
@@ -2998,17 +2992,15 @@ attribute-sets:
         name: partial
         type: flag
         doc: |
-          Only with broker-epoch: the cluster's topics and partitions are still to come,
-          and a missing agreed-level means level 0. After startup, a member serves no
-          Kafka client until it gets a broker-epoch without this flag. A module accepts
-          it from level 10 on.
+          Only with broker-epoch and agreed-level: the cluster's topics and partitions are
+          still to come. After startup, a member serves no Kafka client until it gets a
+          broker-epoch without this flag.
       -
         name: restored
         type: flag
         doc: |
           The broker has started from an old copy of its directory. Until it stops, it copies
-          a compacted log again if the leader has compacted records that the log lacks. A
-          module accepts this from level 10 on.
+          a compacted log again if the leader has compacted records that the log lacks.
   -
     name: link
     doc: An encrypted connection to another broker that the broker requests from the daemon.
@@ -3424,7 +3416,7 @@ attribute-sets:
         byte-order: big-endian
         doc: |
           Replicas that the leader must not propose for the ISR; bit 0 is the first of
-          replicas. A module accepts it from level 8 on.
+          replicas.
   -
     name: replica-list
     doc: Several partitions of the cluster.
@@ -3614,7 +3606,6 @@ attribute-sets:
         type: u8
         doc: |
           1 if the controller must answer as it would otherwise, but change nothing.
-          A broker asks for that only from level 8 of the cluster on.
   -
     name: entry
     doc: |
@@ -5699,8 +5690,7 @@ operations:
         Show the unfinished jobs of a share group in one partition, by offset, as the
         coordinator has stored them. The request needs group, topic and partition. The
         last message has only an offset: the first one that the group has not reached.
-        The dump is empty if the group has no start offset in the partition. Refused
-        with EOPNOTSUPP in a cluster below level 7.
+        The dump is empty if the group has no start offset in the partition.
       attribute-set: job
       dump:
         pre: kbroker-nl-backlog-dump-start

@@ -8,7 +8,7 @@
  *	   server	answer: node id be32, broker epoch be64, nonce 32, mac 32
  *	2. client	mac 32
  *	   server	its wall clock, ms, be64; the first release sends nothing.
- *			From 0.4.0 on a u8 follows: the most connections that a follower may fetch over.
+ *			A u8 follows: the most connections that a follower may fetch over.
  *			The client is now known as a broker of the cluster
  *
  * A mac is the HMAC-SHA256, with the secret as its key, of a label for the side

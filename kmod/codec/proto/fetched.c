@@ -25,7 +25,7 @@ int kbr_fetched_open(struct kbr_wire_reader *r, const void *buf, size_t len,
 
 static void kbr_fetched_get_tier(struct kbr_wire_reader *field, struct kbr_fetched_part *part)
 {
-	if (kbr_wire_reader_left(field) < 4 * sizeof(s64))
+	if (kbr_wire_reader_left(field) < 4 * sizeof(s64) + 2 * sizeof(s32))
 		return;
 	part->tiered = true;
 	part->start = kbr_get_s64(field);
@@ -34,8 +34,6 @@ static void kbr_fetched_get_tier(struct kbr_wire_reader *field, struct kbr_fetch
 	part->floor = kbr_get_s64(field);
 	part->prior_epoch = kbr_get_s32(field);
 	part->history_sum = kbr_get_s32(field);
-	if (field->bad)
-		return;
 	part->history.at = (const char *)field->at;
 	part->history.len = kbr_wire_reader_left(field);
 }

@@ -45,7 +45,7 @@ struct kbr_fetched_head {
  * @remote_bytes: if @tiered: the partition's size there
  * @prior_epoch: with @history: the leader epoch of the record before @start, or -1
  * @history_sum: with @history: the checksum of the leader's history
- * @history: that history, unless it was left out; points nowhere below level 10
+ * @history: that history, unless it was left out
  * @aborted_count: entries of @aborted
  * @aborted: aborted transactions among the records: kbr_fetched_get_aborted()
  * @diverges: the follower's log diverges from the leader's before the fetch offset

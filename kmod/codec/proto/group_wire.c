@@ -118,10 +118,10 @@ void kbr_group_put_queue(struct kbr_wire_writer *w, const struct kbr_group_queue
 	kbr_put_str(w, &entry->group);
 	kbr_put_str(w, &entry->topic);
 	kbr_put_s32(w, entry->partition);
-	kbr_put_s8(w, entry->flags | (entry->extended ? KBR_FIGURES_EXTENDED : 0));
+	kbr_put_s8(w, entry->flags | KBR_FIGURES_MARK);
 	kbr_put_s64(w, entry->token);
 	kbr_put_bytes(w, entry->stuck.len ? entry->stuck.at : "", entry->stuck.len);
-	for (i = 0; i < (entry->extended ? KBR_FIGURES : KBR_FIGURES_BASIC); i++)
+	for (i = 0; i < KBR_FIGURES; i++)
 		kbr_put_s64(w, entry->figures[i]);
 }
 
@@ -321,13 +321,11 @@ void kbr_group_get_queue(struct kbr_wire_reader *r, struct kbr_group_queue_view_
 	entry->group = kbr_get_string(r);
 	entry->topic = kbr_get_string(r);
 	entry->partition = kbr_get_s32(r);
-	entry->flags = kbr_get_s8(r);
-	entry->extended = entry->flags & KBR_FIGURES_EXTENDED;
-	entry->flags &= ~KBR_FIGURES_EXTENDED;
+	entry->flags = kbr_get_s8(r) & ~KBR_FIGURES_MARK;
 	entry->token = kbr_get_s64(r);
 	entry->stuck = kbr_get_bytes(r);
 	for (i = 0; i < KBR_FIGURES; i++)
-		entry->figures[i] = entry->extended || i < KBR_FIGURES_BASIC ? kbr_get_s64(r) : -1;
+		entry->figures[i] = kbr_get_s64(r);
 	if (!kbr_group_name_fits(&entry->group) || !kbr_group_topic_fits(&entry->topic) ||
 	    !kbr_group_partition_fits(entry->partition) || entry->stuck.len > KBR_GROUP_STUCK_MAX)
 		r->bad = true;

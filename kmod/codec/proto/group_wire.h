@@ -55,7 +55,7 @@ enum kbr_group_view_kind {
 	KBR_GROUP_VIEW_GROUPS,
 	KBR_GROUP_VIEW_MEMBERS,
 	KBR_GROUP_VIEW_OFFSETS,
-	KBR_GROUP_VIEW_QUEUES,	/* only if the cluster's level supports share groups */
+	KBR_GROUP_VIEW_QUEUES,
 	KBR_GROUP_VIEW_RUNS,	/* struct kbr_share_run of one partition, then one without jobs at its next offset */
 	KBR_GROUP_VIEW_KINDS
 };
@@ -190,9 +190,8 @@ struct kbr_group_offset_view_entry {
 
 #define KBR_FIGURE_FIRST	KBROKER_A_QUEUE_START_OFFSET
 #define KBR_FIGURES		(KBROKER_A_QUEUE_BUSY_OFFSET + 1 - KBR_FIGURE_FIRST)
-/* Brokers below level 7 know only these figures. On the wire, this bit of an entry's flags announces the others. */
-#define KBR_FIGURES_BASIC	(KBROKER_A_QUEUE_PAUSED - KBR_FIGURE_FIRST)
-#define KBR_FIGURES_EXTENDED	0x80
+/* On the wire, an entry's flags always have this bit: 0.7.0 reads all figures only with it. */
+#define KBR_FIGURES_MARK	0x80
 #define KBR_FIGURE(entry, name)	((entry)->figures[KBROKER_A_QUEUE_##name - KBR_FIGURE_FIRST])
 
 /**
@@ -201,7 +200,6 @@ struct kbr_group_offset_view_entry {
  * @topic: of the partition
  * @partition: its number
  * @flags: KBR_SHARE_* (groups/group_config.h)
- * @extended: the wire has all @figures, not only the first KBR_FIGURES_BASIC
  * @token: number with which the partition's leader has claimed the share state at the coordinator
  * @stuck: why dead letters cannot be written, at most KBR_GROUP_STUCK_MAX bytes; or empty
  * @figures: statistics for netlink, negative if absent. The coordinator's count of waiting records omits the
@@ -212,7 +210,6 @@ struct kbr_group_queue_view_entry {
 	struct kbr_str topic;
 	s32 partition;
 	u8 flags;
-	bool extended;
 	u64 token;
 	struct kbr_str stuck;
 	s64 figures[KBR_FIGURES];

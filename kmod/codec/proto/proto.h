@@ -113,7 +113,7 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_REFRESH		10004
 /*
  * For a follower of a tiered partition: local start, remote end, remote bytes, log start or -1.
- * From level 10 on there follow the leader epoch before the local start and the checksum of the
+ * There follow the leader epoch before the local start and the checksum of the
  * history (32 bits each), and the history itself if the follower has another.
  */
 #define KBR_TAG_FETCH_TIER		10005

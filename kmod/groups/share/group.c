@@ -24,8 +24,6 @@ const char *kbr_share_group_why(s16 code)
 		return "the broker's group.memory.max.bytes is used up";
 	case KBR_KAFKA_STORAGE_ERROR:
 		return "the coordinator's disk is full";
-	case KBR_KAFKA_UNSUPPORTED_VERSION:
-		return "the cluster's level is too low: run \"kbroker cluster upgrade\"";
 	default:
 		return NULL;
 	}
@@ -46,9 +44,6 @@ s16 kbr_share_group_open_locked(struct kbr_group *group, u8 flags)
 
 	if (code != KBR_KAFKA_GROUP_ID_NOT_FOUND || (!group->share && !kbr_group_vacant_locked(group, false)))
 		return code;
-	/* Callers check the cluster's feature level, but the sender may learn of a new level before this broker. */
-	if (!kbr_share_groups_enabled(group->groups->broker))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (!group->share && !kbr_share_log_alloc_locked(group))
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	group->kind = KBR_GROUP_SHARE;
@@ -160,7 +155,7 @@ static s16 kbr_share_group_start_at(struct kbr_group *group, const u8 topic_id[1
 	kbr_wire_writer_init(&w, KBR_SHARE_STATE_BYTES_MAX, false);
 	if (offset >= 0)
 		kbr_share_state_put_start(&w, offset);
-	else if (kbr_share_extended(group->groups->broker))
+	else
 		kbr_share_group_survey(group->groups->broker, topic_id, partition, &value.joined);
 	value.state = (struct kbr_str) { .at = w.buf, .len = w.len };
 	code = w.err ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :

@@ -354,13 +354,13 @@ static bool kbr_share_log_is_dirty(const struct kbr_group *group)
 
 s16 kbr_share_log_finish_locked(struct kbr_group *group, s16 code, struct kbr_group_wait *wait)
 {
-	bool extended = kbr_share_extended(group->groups->broker);
 	LIST_HEAD(none);
 	int err = 0;
 
 	if (code && group->share && !group->share->self.stored && group->state == KBR_GROUP_EMPTY)
 		kbr_share_log_free_locked(group);
-	if (!code && extended && group->share && !group->share->self.value.payer && group->holder != KBR_HOLDER_NONE) {
+	if (!code && group->share && !group->share->self.value.payer &&
+	    group->holder != KBR_HOLDER_NONE) {
 		group->share->self.value.payer = kbr_holder_id(group->holder);
 		/* The record of a new group is dirty already, and stays ahead of its states. */
 		if (group->share->self.stored)
@@ -373,7 +373,7 @@ s16 kbr_share_log_finish_locked(struct kbr_group *group, s16 code, struct kbr_gr
 	}
 	/* Waiting for the last append suffices: if an earlier pending append fails, the last append fails too. */
 	kbr_group_settle_locked(group);
-	if (!code && extended && err == -ENOSPC)
+	if (!code && err == -ENOSPC)
 		return KBR_KAFKA_STORAGE_ERROR;
 	if (code || kbr_share_log_is_dirty(group))
 		return code ?: KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;

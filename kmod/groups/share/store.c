@@ -11,11 +11,6 @@
 #include "groups/share/pages.h"
 #include "groups/share/store.h"
 
-bool kbr_share_groups_enabled(const struct kbr_broker *broker)
-{
-	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_SHARE_GROUPS;
-}
-
 /* Finish a request: append its changes, then unlock the group and drop the reference. */
 static s16 kbr_share_store_end(struct kbr_group *group, s16 code, struct kbr_group_wait *wait)
 {

@@ -55,8 +55,6 @@ struct kbr_share_claim {
 	struct kbr_str state;
 };
 
-/** kbr_share_groups_enabled() - is @broker standalone, or does its cluster's feature level allow share groups? */
-bool kbr_share_groups_enabled(const struct kbr_broker *broker);
 /**
  * kbr_share_store_workers() - record how many workers (open queue devices) a broker has for a group and topic
  *

@@ -29,7 +29,8 @@
 
 static bool kbr_consumer_shares(const struct kbr_request *req)
 {
-	return kbr_api_is_of_share_groups(req->header.key);
+	return req->header.key == KBR_API_SHARE_GROUP_HEARTBEAT ||
+	       req->header.key == KBR_API_SHARE_GROUP_DESCRIBE;
 }
 
 /* ---- ConsumerGroupHeartbeat, ShareGroupHeartbeat ---- */
@@ -128,10 +129,6 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 {
 	bool join = beat->epoch == KBR_CONSUMER_JOIN, shares = kbr_consumer_shares(req);
 
-	if (!shares && !kbr_consumer_supported(kbr_request_broker(req))) {
-		*why = "the cluster's level is too low: run \"kbroker cluster upgrade\"";
-		return KBR_KAFKA_UNSUPPORTED_VERSION;
-	}
 	if (!group->len)
 		*why = "the group id is empty";
 	else if (!beat->member_id.len && (!join || req->header.version >= KBR_BEAT_OWN_ID))

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The features that ApiVersions announces, and UpdateFeatures 0-2. The cluster's level (what all its brokers support)
- * determines the feature levels, so only an update that changes nothing succeeds.
+ * The features that ApiVersions announces, and UpdateFeatures 0-2. Each feature is at its highest
+ * level, and only an update that changes nothing succeeds.
  */
-#include "groups/share/store.h"
 #include "server/admin.h"
 #include "txn/txn.h"
 
@@ -11,19 +10,14 @@
 #define KBR_METADATA_VERSION		30
 /* First version of ApiVersions that may list a feature whose lowest level is 0 */
 #define KBR_VERSIONS_FEATURES_OFF	4
-/*
- * Values of finalized_features_epoch. Clients trust the feature list with the highest epoch, so each longer list needs
- * a higher epoch. Epoch 1 is taken: brokers of version 0.2.0 send it with transaction.version 2.
- */
-#define KBR_FEATURES_EPOCH		0
-#define KBR_FEATURES_EPOCH_TXN_V2	2
-#define KBR_FEATURES_EPOCH_SHARE	3
+/* finalized_features_epoch. Clients trust the highest one, so a new list must raise it. */
+#define KBR_FEATURES_EPOCH		3
 /* Kinds of updates: an upgrade, a safe downgrade and an unsafe one */
 #define KBR_UPDATE_UPGRADE		1
 #define KBR_UPDATE_UNSAFE		3
 
 #define KBR_NO_FEATURES \
-	"features cannot be changed; they follow the cluster's level, which kbroker cluster upgrade raises"
+	"features cannot be changed; each is at the highest level that kbroker supports"
 
 /* Tagged fields of the response to ApiVersions */
 enum {
@@ -32,25 +26,15 @@ enum {
 	KBR_VERSIONS_TAG_FINALIZED,
 };
 
-/* The features, oldest first. A feature is at level @max if all brokers support that level, and else at @min. */
 static const struct kbr_feature {
 	const char *name;
 	s16 min;
 	s16 max;
-	s64 epoch;
 } kbr_features[] = {
-	{ "metadata.version", KBR_METADATA_VERSION, KBR_METADATA_VERSION, KBR_FEATURES_EPOCH },
-	{ "transaction.version", 0, KBR_TXN_VERSION_2, KBR_FEATURES_EPOCH_TXN_V2 },
-	{ "share.version", 0, 1, KBR_FEATURES_EPOCH_SHARE },
+	{ "metadata.version", KBR_METADATA_VERSION, KBR_METADATA_VERSION },
+	{ "transaction.version", 0, KBR_TXN_VERSION_2 },
+	{ "share.version", 0, 1 },
 };
-
-/* Return how many features, from the start of kbr_features[], are at their highest level. */
-static u32 kbr_features_count(const struct kbr_request *req)
-{
-	struct kbr_broker *broker = kbr_request_broker(req);
-
-	return kbr_txns_offer_v2(broker) ? 2 + kbr_share_groups_enabled(broker) : 1;
-}
 
 /* Write the first @count features as the tagged field @tag: their supported ranges, or their finalized levels. */
 static void kbr_features_put_list(struct kbr_wire_writer *w, u32 tag, u32 count)
@@ -72,21 +56,19 @@ static void kbr_features_put_list(struct kbr_wire_writer *w, u32 tag, u32 count)
 
 void kbr_features_put(struct kbr_request *req)
 {
-	u32 count = kbr_features_count(req);
 	struct kbr_wire_writer *w = &req->reply;
 
 	kbr_put_uvarint(w, 3);
 	kbr_features_put_list(w, KBR_VERSIONS_TAG_SUPPORTED,
 			      req->header.version >= KBR_VERSIONS_FEATURES_OFF ? ARRAY_SIZE(kbr_features) : 1);
 	kbr_put_tag(w, KBR_VERSIONS_TAG_EPOCH, sizeof(s64));
-	kbr_put_s64(w, kbr_features[count - 1].epoch);
-	kbr_features_put_list(w, KBR_VERSIONS_TAG_FINALIZED, count);
+	kbr_put_s64(w, KBR_FEATURES_EPOCH);
+	kbr_features_put_list(w, KBR_VERSIONS_TAG_FINALIZED, ARRAY_SIZE(kbr_features));
 }
 
 /* Read one feature update. Return: true if it asks for the level that the feature already has. */
 static bool kbr_features_get_update(struct kbr_request *req, struct kbr_wire_reader *r, struct kbr_str *name)
 {
-	u32 count = kbr_features_count(req);
 	const struct kbr_feature *feature;
 	s16 level;
 	s8 kind;
@@ -99,7 +81,7 @@ static bool kbr_features_get_update(struct kbr_request *req, struct kbr_wire_rea
 		return false;
 	for (feature = kbr_features; feature < kbr_features + ARRAY_SIZE(kbr_features); feature++)
 		if (kbr_str_equal(name, feature->name))
-			return level == (feature < kbr_features + count ? feature->max : feature->min);
+			return level == feature->max;
 	return false;
 }
 

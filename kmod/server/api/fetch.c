@@ -218,7 +218,6 @@ static void kbr_fetch_note(struct kbr_request *req, struct kbr_fetch_part *fp, s
 		.start = fp->log_start,
 		.hw = fp->told.hw,
 		.cleaned = fp->cleaned,
-		.has_partition_epoch = fp->has_id,
 		.partition_epoch = fp->partition_epoch,
 	};
 	int ret = kbr_fetch_find(req, fp);
@@ -426,25 +425,22 @@ static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fe
 {
 	struct kbr_log *log = &fp->part->log;
 	s64 start = kbr_log_start(log), end = READ_ONCE(log->tier.end);
-	bool keeps = kbr_partition_keeps_history(fp->part);
 	void *history = NULL;
 	size_t len = 0;
 	u32 sum;
 
 	smp_rmb();	/* pairs with the lock under which the history and the offsets change */
 	sum = READ_ONCE(log->tier.history_sum);
-	if (keeps && sum != fp->history && w->len < KBR_FETCH_PRODUCERS_BYTES &&
+	if (sum != fp->history && w->len < KBR_FETCH_PRODUCERS_BYTES &&
 	    kbr_partition_history(fp->part, &history, &len))
 		len = 0;
-	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64) + keeps * 2 * sizeof(s32) + len);
+	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64) + 2 * sizeof(s32) + len);
 	kbr_put_s64(w, start);
 	kbr_put_s64(w, end);
 	kbr_put_s64(w, READ_ONCE(log->tier.bytes));
 	kbr_put_s64(w, READ_ONCE(log->tier.floor) < 0 ? -1 : kbr_log_floor(log));
-	if (keeps) {
-		kbr_put_s32(w, kbr_log_epoch_before(log, start));
-		kbr_put_s32(w, sum);
-	}
+	kbr_put_s32(w, kbr_log_epoch_before(log, start));
+	kbr_put_s32(w, sum);
 	if (len)
 		kbr_put_raw(w, history, len);
 	kvfree(history);
@@ -556,8 +552,7 @@ static bool kbr_fetch_lacks_producers(const struct kbr_request *req,
 {
 	return kbr_fetch_is_replica(req) && (fp->last_epoch < 0 || fp->empty) && fp->offset > 0 &&
 	       !fp->diverges && !fp->throttled &&
-	       (fp->producers_at != fp->offset || fp->told.hw < 0) &&
-	       kbr_cluster_level(fp->topic->broker) >= KBR_CLUSTER_PRODUCERS;
+	       (fp->producers_at != fp->offset || fp->told.hw < 0);
 }
 
 /* Put those producers into @answer. Return false if @fp must wait for the next response. */

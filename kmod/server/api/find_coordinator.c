@@ -75,11 +75,6 @@ static s16 kbr_find_coordinator(struct kbr_request *req, s8 type, const struct k
 		found->message = "topic __consumer_offsets does not exist yet or has no leader";
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	case KBR_KEY_TRANSACTION:
-		if (!kbr_txns_supported(broker)) {
-			/* Use an error that is fatal to clients; they would retry any other error forever. */
-			found->message = "transactions are not supported";
-			return KBR_KAFKA_TRANSACTIONAL_ID;
-		}
 		if (!kbr_txns_coordinator(broker, key, &id))
 			return kbr_find_coordinator_node(req, id, found);
 		found->message = "topic __transaction_state does not exist yet or has no leader";
@@ -177,8 +172,7 @@ static wait_queue_head_t *kbr_find_coordinator_waits(struct kbr_broker *broker, 
 {
 	if (type == KBR_KEY_GROUP && kbr_groups_ready(broker, true) == -EAGAIN)
 		return kbr_groups_wait_head(broker);
-	if (type == KBR_KEY_TRANSACTION && kbr_txns_supported(broker) &&
-	    kbr_txns_ready(broker, true) == -EAGAIN)
+	if (type == KBR_KEY_TRANSACTION && kbr_txns_ready(broker, true) == -EAGAIN)
 		return kbr_txns_wait_head(broker);
 	return NULL;
 }

@@ -489,9 +489,8 @@ static s16 kbr_produce_ask(struct kbr_request *req, const struct kbr_txn_who *wh
 	code = kbr_txn_enter(broker, &state->progress, who, state->adding);
 	if (code == KBR_TXN_WAIT)
 		return code;
-	/* An older coordinator answers INVALID_REQUEST because it cannot add partitions; fall back to verifying. */
-	kbr_produce_end_adding(state, code == KBR_KAFKA_INVALID_REQUEST ? 0 : code);
-	return code == KBR_KAFKA_INVALID_REQUEST ? kbr_txn_verify(broker, &state->progress, who, item) : code;
+	kbr_produce_end_adding(state, code);
+	return code;
 }
 
 /*

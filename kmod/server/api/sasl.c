@@ -49,9 +49,6 @@ static void kbr_sasl_note_unknown(const struct kbr_conn *conn)
 	if (kbr_cluster_is_outdated(broker))
 		pr_info_ratelimited("%s: clients cannot authenticate: %s\n", broker->name,
 				    "no controller for controller.absence.max.ms");
-	else if (kbr_entries_check_level(conn->server->broker, NULL))
-		pr_info_ratelimited("%s: clients cannot authenticate: run 'kbroker cluster upgrade' first\n",
-				    broker->name);
 	else
 		pr_info_ratelimited("%s: clients cannot authenticate yet: the controller has not sent the cluster's users\n",
 				    broker->name);

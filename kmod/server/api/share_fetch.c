@@ -474,8 +474,6 @@ static s16 kbr_share_request_enter(struct kbr_request *req)
 	sr->epoch = kbr_get_s32(&req->body);
 	only_acks = !sr->fetches || kbr_share_request_get_limits(req);
 	sr->renews = req->header.version >= KBR_SHARE_FETCH_RENEWS && kbr_get_bool(&req->body);
-	if (!kbr_share_groups_enabled(client.broker))
-		return KBR_KAFKA_UNSUPPORTED_VERSION;
 	if (group.len < 1 || group.len > KBR_GROUP_NAME_MAX)
 		return kbr_share_request_invalid(sr, "the group id must have 1 to 249 bytes");
 	if (!kbr_client_may_group(&client, &group, KBR_ACL_READ))

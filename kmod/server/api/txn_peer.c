@@ -282,7 +282,7 @@ static enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
 	u32 count;
 
 	if (kbr_request_peer(req, &epoch) < 0 &&
-	    !(kbr_txns_supported(kbr_request_broker(req)) && kbr_request_may_admin(req, KBR_ACL_CLUSTER_ACTION)))
+	    !kbr_request_may_admin(req, KBR_ACL_CLUSTER_ACTION))
 		return kbr_txn_peer_answer(req, NULL, KBR_KAFKA_CLUSTER_AUTHORIZATION);
 	count = kbr_txn_peer_read(req, NULL);
 	if (!count || count > KBR_TXN_PEER_MAX)

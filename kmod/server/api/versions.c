@@ -64,12 +64,6 @@ static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_ap
 {
 	if (!kbr_request_may_use_api(req, api->key))
 		return false;
-	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
-	    !kbr_consumer_supported(kbr_request_broker(req)))
-		return false;
-	if (kbr_api_is_of_share_groups(api->key) &&
-	    !kbr_share_groups_enabled(kbr_request_broker(req)))
-		return false;
 	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
 }
 

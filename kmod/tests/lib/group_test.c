@@ -60,7 +60,6 @@ void kbr_gt_open(struct kbr_group_test *gt)
 	gt->broker = kbr_test_get(gt->tb);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until((err = kbr_groups_ready(gt->broker, true)) != -EAGAIN));
 	KUNIT_ASSERT_EQ(test, err, 0);
-	WRITE_ONCE(gt->broker->groups->coord.topic->config.log.compact, gt->compact);
 	gt->group = kbr_group_find(gt->broker, &name, true, &code);
 	KUNIT_ASSERT_NOT_NULL(test, gt->group);
 }

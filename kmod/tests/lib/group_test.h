@@ -22,7 +22,6 @@
  * @broker: a reference while it runs, NULL
  * @group: group "g", a reference, NULL
  * @now: what the clocks say, ms
- * @compact: __consumer_offsets is compacted; else it is written anew, as in a cluster
  * @producer_epoch: of kbr_gt_commit_txn()
  */
 struct kbr_group_test {
@@ -30,7 +29,6 @@ struct kbr_group_test {
 	struct kbr_broker *broker;
 	struct kbr_group *group;
 	s64 now;
-	bool compact;
 	s16 producer_epoch;
 };
 

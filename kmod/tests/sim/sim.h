@@ -321,7 +321,6 @@ struct sim_copy {
  * @fails: @aborted: the calls that fail
  * @syncing: a sync of its logs is under way
  * @yields: other things may happen when the disk syncs next
- * @old: its Fetches are like those of a version that has one link and does not name topics by id
  * @clock_error: its wall clock is wrong by so many ms
  * @files: what is synced
  * @errs: with what result
@@ -352,7 +351,6 @@ struct sim_node {
 	u32 fails;
 	bool syncing;
 	bool yields;
-	bool old;
 	s64 clock_error;
 	struct kbr_file *files[SIM_FILES_MAX];
 	int errs[SIM_FILES_MAX];
@@ -519,16 +517,15 @@ struct sim_part {
  * @orderly: a kernel works through what it is told in order, and may be late with all of
  *	it; else it may be told an older state after a newer one
  * @slow: a kernel takes long to remove a log, and hears of nothing else meanwhile
- * @level: of the cluster; from 1 on no leader epoch comes again with a topic's name or with
- *	a replica, and a leader is told the minimum of in-sync replicas
+ * @reuses_epochs: a leader epoch can come again with a topic's name or with a replica. The
+ *	controller prevents that, which would hide the planted bugs in the second safeguard
  * @compact: the last partition is compacted
- * @outages: several brokers lose power at once, and one of them synced records; needs level 5
- * @restores: nodes come back from old copies of their disks; needs level 5
+ * @outages: several brokers lose power at once, and one of them synced records
+ * @restores: nodes come back from old copies of their disks
  * @txns: there are transactions
  * @undeletes: topics are deleted and brought back, and brokers forward the writes of devices
  * @members: nodes leave and join
- * @mixed: brokers run two versions, at level 0. What only the newer one survives does not happen
- *	then: that a topic is deleted and created again, or a replica removed and added again
+ * @settled: no topic is created again, and no replica is reassigned
  */
 struct sim_habits {
 	unsigned int min_isr;
@@ -548,14 +545,14 @@ struct sim_habits {
 	bool eager;
 	bool orderly;
 	bool slow;
-	unsigned int level;
+	bool reuses_epochs;
 	bool compact;
 	bool outages;
 	bool restores;
 	bool txns;
 	bool undeletes;
 	bool members;
-	bool mixed;
+	bool settled;
 };
 
 /**

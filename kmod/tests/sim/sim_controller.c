@@ -96,7 +96,7 @@ static enum kbd_refusal sim_create(struct sim *s, unsigned int p, unsigned int f
 	ret = kbd_partition_init(&next, &s->brokers, &replicas, s->habits.min_isr);
 	if (ret != KBD_OK)
 		return ret;
-	if (s->habits.level >= 1)
+	if (!s->habits.reuses_epochs)
 		next.leader_epoch = part->leader_epoch + !!part->replicas.count;
 	*part = next;
 	part->async = s->habits.async && p < SIM_PARTS;
@@ -148,9 +148,9 @@ void sim_alter(struct sim *s, unsigned int p, u8 min_isr)
 {
 	struct kbd_partition *part = &s->part[p].decided;
 
-	/* From level 1 on it is a part of the partition's state. */
+	/* It is a part of the partition's state. */
 	part->min_isr = min_isr;
-	part->partition_epoch += s->habits.level >= 1;
+	part->partition_epoch++;
 	sim_trace(s, "alter all", p, part->min_isr, 0);
 	sim_decide(s);
 }
@@ -215,7 +215,8 @@ void sim_reassign(struct sim *s, unsigned int p)
 	else
 		while (target.count < count)
 			kbd_set_add(&target, 1 + sim_below(s, SIM_NODES));
-	ret = kbd_partition_reassign(part, &s->brokers, &target, s->habits.level);
+	ret = kbd_partition_reassign(part, &s->brokers, &target,
+				     s->habits.reuses_epochs ? 0 : KBR_CLUSTER_LEVEL);
 	if (ret == KBD_OK && !moves)
 		s->part[p].before = before;
 	sim_trace(s, "reassign", p, target.count, ret);
@@ -258,7 +259,7 @@ void sim_register(struct sim *s, unsigned int i)
 		if (known->epoch >= 0 &&
 		    (other || !READ_ONCE(node->broker->clean) || info.previous_epoch != known->epoch) &&
 		    !kbd_partition_forget(&s->part[p].decided, i + 1, other || node->outdated) &&
-		    s->habits.level >= 5 && s->bug != SIM_BUG_UNCOMPARED)
+		    s->bug != SIM_BUG_UNCOMPARED)
 			kbd_partition_doubt(&s->part[p].decided, i + 1);
 		node->replica[p].lost = false;
 	}
@@ -430,13 +431,13 @@ static bool sim_may_follow(const struct sim_node *node, const struct sim_state *
 	return true;
 }
 
-/* Which replicas are being added, and since when the one of broker @id is, as the daemon tells it (level 2) */
+/* Which replicas are being added, and since when the one of broker @id is, as the daemon tells */
 static void sim_tell_added(const struct sim *s, const struct kbd_partition *part, s32 id,
 			   struct kbr_replica_state *state)
 {
 	unsigned int i;
 
-	for (i = 0; s->habits.level >= 2 && i < part->replicas.count; i++)
+	for (i = 0; !s->habits.reuses_epochs && i < part->replicas.count; i++)
 		if (kbd_partition_added(part, part->replicas.id[i]) >= 0)
 			state->adding |= 1u << i;
 	if (state->adding)
@@ -463,8 +464,7 @@ static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim
 		sim_copy_set(&items[p].state.replicas, &part->replicas);
 		sim_copy_set(&items[p].state.isr, &part->isr);
 		sim_copy_set(&items[p].state.elr, &part->elr);
-		items[p].state.min_isr = s->habits.level >= 1 && s->bug != SIM_BUG_CONFIG ?
-					 kbd_partition_minimum(part) : 0;
+		items[p].state.min_isr = s->bug == SIM_BUG_CONFIG ? 0 : kbd_partition_minimum(part);
 		sim_tell_added(s, part, node->tb->id, &items[p].state);
 	}
 	err = kbr_replica_set(node->broker, items, s->logs, &op, &node->tb->why);

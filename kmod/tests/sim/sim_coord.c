@@ -47,7 +47,7 @@ static void sim_outbox_send(struct sim *s, unsigned int i, unsigned int to, stru
 	call = sim_call_new(s, i, to, outbox->key, version);
 	if (!call)
 		return;
-	kbr_txn_outbox_take(broker, to + 1, outbox->key, version, &call->tr->body, &outbox->sent);
+	kbr_txn_outbox_take(broker, to + 1, outbox->key, &call->tr->body, &outbox->sent);
 	call->end = sim_outbox_end;
 	call->owner = outbox;
 	/* In the old protocol a late marker of the same coordinator may end the producer's next transaction. */

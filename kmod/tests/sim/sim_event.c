@@ -26,16 +26,17 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 	case SIM_BUG_NAME:
 	case SIM_BUG_DELETED:
 		habits->often = SIM_TROUBLE_RENEW;
+		habits->reuses_epochs = bug == SIM_BUG_NAME;
 		break;
 	case SIM_BUG_READDED:
 		habits->often = SIM_TROUBLE_REASSIGN;
+		habits->reuses_epochs = true;
 		habits->eager = true;
 		habits->slow = true;
 		habits->trouble = 4;
 		break;
 	case SIM_BUG_CONFIG:
 		/* a leader that is alone, after its topic was altered and it has refused that */
-		habits->level = 1;
 		habits->min_isr = 1;
 		habits->trouble = 10;
 		habits->often = SIM_TROUBLE_LIFE;
@@ -50,12 +51,10 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		break;
 	case SIM_BUG_UNCOMPARED:
 		habits->outages = true;
-		habits->level = 5;
 		break;
 	case SIM_BUG_LONE_LOG:
 		habits->restores = true;
 		habits->trouble = 2;
-		habits->level = 5;
 		break;
 	case SIM_BUG_OLD_KEYS:
 		habits->restores = true;
@@ -63,7 +62,6 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->retention_ms = -1;
 		habits->retention_bytes = -1;
 		habits->compact = true;
-		habits->level = 5;
 		break;
 	case SIM_BUG_TOMBSTONES:
 	case SIM_BUG_UNHEARD:
@@ -71,16 +69,13 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->often = SIM_TROUBLE_LIFE;
 		habits->trouble = 2;
 		habits->compact = true;
-		habits->level = 2;
 		break;
 	case SIM_BUG_PRODUCER:
 		habits->undeletes = true;
-		habits->level = 1;
 		break;
 	case SIM_BUG_UNOWED:
 		habits->undeletes = true;
 		habits->txns = true;
-		habits->level = 2;
 		break;
 	case SIM_BUG_UNDECIDED:
 	case SIM_BUG_UNMARKED:
@@ -98,7 +93,6 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->retention_ms = -1;
 		habits->retention_bytes = -1;
 		habits->txns = true;
-		habits->level = 2;
 		break;
 	default:
 		break;
@@ -407,7 +401,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 		break;
 	case SIM_TROUBLE_REASSIGN:
 		/* It could leave only the replica that has lost records. */
-		if (!s->stalled && !s->habits.mixed && !s->rotten)
+		if (!s->stalled && !s->habits.settled && !s->rotten)
 			sim_reassign(s, p);
 		break;
 	case SIM_TROUBLE_BALANCE:
@@ -415,7 +409,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_balance(s);
 		break;
 	case SIM_TROUBLE_RENEW:
-		if (!s->stalled && s->habits.orderly && !s->habits.mixed && p < SIM_PARTS)
+		if (!s->stalled && s->habits.orderly && !s->habits.settled && p < SIM_PARTS)
 			sim_renew(s, p);
 		break;
 	case SIM_TROUBLE_ALTER:

@@ -32,7 +32,7 @@ static struct sim_conn *sim_link_connect(struct sim *s, unsigned int i, struct k
 		return NULL;
 	/* A node with a new disk is lost if its leader's clock is as wrong as its own. */
 	kbr_expiry_hear(node->broker, s->now + min(peer->clock_error, 0LL));
-	link->allowed = node->old || peer->old ? 1 : KBR_FETCH_LINKS_MAX;
+	link->allowed = KBR_FETCH_LINKS_MAX;
 	link->state = KBR_LINK_READY;
 	sim_trace(s, "connect", i, to, link->number);
 	return sim_net_connect(s, i, link);

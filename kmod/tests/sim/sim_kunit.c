@@ -343,7 +343,6 @@ static void sim_begin(struct sim *s)
 			.fenced = true,
 		};
 		sim_node_init(s, i);
-		s->node[i].old = s->habits.mixed && sim_below(s, 2);
 		sim_node_start(s, i);
 		if (s->what)
 			return;
@@ -364,7 +363,7 @@ static void sim_begin(struct sim *s)
 static void sim_draw_habits(struct sim *s)
 {
 	struct sim_habits *habits = &s->habits;
-	bool queues = s->seed > SIM_QUEUE_SEEDS;
+	bool queues = s->seed > SIM_QUEUE_SEEDS, varied;
 
 	sim_seed_state(&s->rnd, s->seed);
 	habits->min_isr = 1 + (!!sim_below(s, 4) || s->help);
@@ -380,36 +379,33 @@ static void sim_draw_habits(struct sim *s)
 	habits->hasty = !sim_below(s, 4);
 	habits->eager = !sim_below(s, 4);
 	habits->orderly = sim_below(s, 4) || s->help;
-	habits->mixed = !sim_below(s, 8) && !s->help && !sim_all_txns && !queues;
-	/* what the planted bugs undo is all that there is at level 0 */
-	habits->level = sim_below(s, 4) && !s->help && !habits->mixed;
-	habits->txns = sim_all_txns || queues || (habits->level && s->seed % 6 == 1);
-	habits->compact = habits->level && !habits->txns && !(s->seed % 3);
+	habits->settled = !sim_below(s, 8) && !s->help && !sim_all_txns && !queues;
+	/* Other clusters only write and read, unless a planted bug needs more. */
+	varied = sim_below(s, 4) && !s->help && !habits->settled;
+	habits->txns = sim_all_txns || queues || (varied && s->seed % 6 == 1);
+	habits->compact = varied && !habits->txns && !(s->seed % 3);
+	varied |= habits->txns;
 	/* A transaction needs a cluster that works for some time. */
 	if (habits->txns)
 		habits->trouble = 1 + habits->trouble / 4;
-	if (habits->compact || habits->txns)
-		habits->level = 2;
-	if (habits->level && (s->seed % 5 < 2 || sim_all_restores))
-		habits->level = 5;
-	habits->outages = habits->level >= 5 && !habits->async;
-	habits->restores = habits->outages && !s->help && (sim_all_restores || s->seed % 5 == 0);
+	habits->outages = varied && !s->help && !habits->async &&
+			  (s->seed % 5 < 2 || sim_all_restores);
+	habits->restores = habits->outages && (sim_all_restores || s->seed % 5 == 0);
 	/* An old copy matters only in a cluster that has acknowledged records since. */
 	if (habits->restores)
 		habits->trouble = 1 + habits->trouble / 4;
-	habits->undeletes = habits->level && habits->orderly && !habits->compact && !queues && s->seed % 5 == 2;
+	habits->undeletes = varied && habits->orderly && !habits->compact && !queues &&
+			    s->seed % 5 == 2;
 	/* After an outage a move could leave only the replica that has lost records. */
-	habits->members = habits->level && !habits->outages && !s->help && (sim_all_members || s->seed % 4 == 0);
-	if (habits->members)
-		habits->level = max(habits->level, 2U);
+	habits->members = varied && !habits->outages && !s->help &&
+			  (sim_all_members || s->seed % 4 == 0);
 	habits->fetch_wait_ms = 100 + sim_below(s, 400);
 	habits->links = sim_below(s, 3) ? 1 : 3;
 	habits->together = sim_below(s, 2);
 	habits->slow = false;
+	habits->reuses_epochs = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
-	/* That may have lowered the level to one at which the controller does not compare logs. */
-	habits->outages &= habits->level >= 5;
 }
 
 /* Draw the number of events. Compaction, queues, moves and transactions take their time. */

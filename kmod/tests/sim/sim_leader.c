@@ -130,13 +130,12 @@ void sim_leader_resume(struct sim *s, struct sim_conn *conn)
 
 /* ---- requests ---- */
 
-/* Read a tagged field of partition @p. Planted bugs and old brokers overwrite it. */
+/* Read a tagged field of partition @p. Planted bugs overwrite it. */
 static void sim_leader_read_tag(struct sim *s, struct sim_conn *conn, unsigned int p,
 				struct kbr_wire_reader *r)
 {
 	const struct kbr_topic *topic = s->node[conn->leader].replica[p].topic;
 	struct kbr_wire_reader field;
-	u8 *tag = (u8 *)r->at;
 
 	switch (kbr_get_tag(r, &field)) {
 	case KBR_TAG_FETCH_SYNCED:
@@ -150,9 +149,6 @@ static void sim_leader_read_tag(struct sim *s, struct sim_conn *conn, unsigned i
 			memcpy((u8 *)field.at, topic->id, sizeof(topic->id));
 		if (s->bug == SIM_BUG_READDED)
 			put_unaligned_be32(S32_MAX, (u8 *)field.at + sizeof(topic->id));
-		/* Give the field an unknown number, so that the leader skips it. */
-		if (s->node[conn->follower].old || s->node[conn->leader].old)
-			tag[1]++;
 		break;
 	}
 }

@@ -10,7 +10,8 @@
 
 static void sim_member_move(struct sim *s, unsigned int p, const struct kbd_set *target)
 {
-	enum kbd_refusal ret = kbd_partition_reassign(&s->part[p].decided, &s->brokers, target, s->habits.level);
+	enum kbd_refusal ret = kbd_partition_reassign(&s->part[p].decided, &s->brokers, target,
+						      KBR_CLUSTER_LEVEL);
 
 	sim_trace(s, "member move", p, target->count, ret);
 	sim_decide(s);

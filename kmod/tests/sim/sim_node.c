@@ -99,7 +99,7 @@ void sim_node_init(struct sim *s, unsigned int i)
 
 static int sim_node_join(struct sim *s, struct sim_node *node)
 {
-	struct kbr_cluster_change join = { .has_id = true, .epoch = -1, .level = KBR_CLUSTER_LEVEL };
+	struct kbr_cluster_change join = { .has_id = true, .epoch = -1 };
 	u32 op = 0;
 	int err;
 
@@ -246,7 +246,7 @@ void sim_node_start(struct sim *s, unsigned int i)
 	/* The seed alone decides a run, so its producer ids are not random. */
 	atomic64_set(&node->broker->producer_ids->last, ((s64)i << 48) + ((s64)node->starts++ << 28));
 	kbr_cluster_describe(node->broker, &info);
-	if (info.state == KBR_CLUSTER_STANDALONE || s->habits.level >= 2)
+	if (info.state == KBR_CLUSTER_STANDALONE)
 		err = sim_node_join(s, node);
 	for (p = 0; p < s->logs && !err; p++) {
 		/* Its daemon would tell it of those that it lacks. */

@@ -16,8 +16,7 @@
 #define REQUESTS_MAX	8
 #define ENTRIES_MAX	32
 #define TEXT_MAX	1500
-#define LEVEL		6
-#define LEVEL_MAX	10
+#define LEVEL		10
 
 struct partition {
 	int leader, leader_epoch, epoch;
@@ -42,7 +41,7 @@ struct request {
 static struct request requests[REQUESTS_MAX];
 static unsigned int requests_count, topics_made, entries_count, entries_index;
 static char entries[ENTRIES_MAX][2][TEXT_MAX];
-static int epochs[BROKERS], level;
+static int epochs[BROKERS];
 static bool away, behind;
 
 /* As a value of a step */
@@ -377,7 +376,7 @@ void controller_register(unsigned int broker)
 	perform("cluster-set %u cluster-id=" CLUSTER_ID " secret=" CLUSTER_SECRET, slot);
 	settle(500);
 	perform("cluster-set %u broker-epoch=%d controller=1 voters=ints:1,2,3 agreed-level=%d", slot, epochs[broker],
-		level);
+		LEVEL);
 	for (unsigned int to = 0; to < BROKERS; to++)
 		for (unsigned int node = 1; node <= 3 && epochs[to]; node++)
 			perform("peer-new %u id=%u epoch=%d address=" ADDRESS " port=%u rack=r%u", OWN_SLOT + to, node,
@@ -406,8 +405,6 @@ static void run_lead(const void *unused)
 static void run_controller(const void *unused)
 {
 	away = ask_number("away", "1");
-	/* A broker learns it when it starts. */
-	level = ask_range("level", "6", 1, LEVEL_MAX);
 	behind = true;
 	step->op->served = true;
 }
@@ -426,7 +423,6 @@ void controller_reset(void)
 	topics_made = 0;
 	entries_count = 0;
 	entries_index = 1;
-	level = LEVEL;
 	away = false;
 	behind = false;
 }

@@ -61,7 +61,6 @@ static const struct {
 	{ "write:text", NULL,
 	  "a a\\x0ab a\\x0ab\\x0a \\x0a a\\x0a*1000 a*5000 a*70000 abcdefg\\x0a*2000000 a*2000000" },
 	{ "read:bytes", NULL, "1 3 48 61 100 65536" },
-	{ "controller:level", NULL, "1 2 3 4 5 6 9 10" },
 	{ "lead:topic", NULL, TOPICS },
 	{ "@(login|password):@(user|as)", NULL, USERS },
 	{ "tls:subject", NULL, "CN=alice CN=bob,O=x" },

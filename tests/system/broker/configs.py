@@ -228,7 +228,6 @@ def member():
     say("min.insync.replicas applies only to topics that are created from now on" in said, "a member names the topics that it counts for", said)
     kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1", "--rack", "r1")
     netlink = Client()
-    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 4))
     client = Configs()
     equal("its rack", client.config(ME, "broker.rack"), ("r1", STATIC))
     equal("a new topic gets the broker's min.insync.replicas", asked("topic", "create", "a").get("configs"), {"min.insync.replicas": "3"})
@@ -241,12 +240,6 @@ def member():
     netlink.ask(K["KBROKER_CMD_BROKER_SET"], decided + config(K["KBROKER_A_BROKER_DEFAULT"], "default.replication.factor", "2"))
     wait_for(lambda: client.config(ALL, "default.replication.factor"))
     equal("the replication factor of all brokers counts", asked("topic", "create", "a").get("replication_factor"), 2)
-    new = ((TOPIC, "old"), "cleanup.policy", ""), (ALL, "log.cleanup.policy", ""), (ALL, "group.consumer.max.size", "5")
-    equal("what older brokers would refuse needs the next level",
-          [(client.alter(where, SET, name, value, validate=True), "cluster upgrade" in client.message) for where, name, value in new],
-          [(INVALID_CONFIG, True)] * 3)
-    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 5))
-    equal("which takes it", [client.alter(where, SET, name, value, validate=True) for where, name, value in new], [0] * 3)
     kbroker("broker", "stop", "--now")
 
 

@@ -163,27 +163,9 @@ def in_effect():
         equal("all parts of a duration count", worker.take().value, b"27.5")
 
 
-def level():
-    kbroker("broker", "stop")
-    subprocess.run(("find", DIR, "-mindepth", "1", "-delete"), check=True)
-    start()
-    kbroker("cluster", "set", "--cluster-id", "AAECAwQFBgcICQoLDA0ODw")
-    kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1")
-    netlink = Client()
-    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 5))
-    netlink.ask(K["KBROKER_CMD_ENTRY_SET"], attr(K["KBROKER_A_ENTRY_LIST_RESTART"], b"\1") + s64(K["KBROKER_A_ENTRY_LIST_INDEX"], 1))
-    refused("cluster upgrade", "group", "alter", "g", "--config", f"{LIMIT}=2")
-    refused("cluster upgrade", "broker", "alter", "--all-brokers", "--config", f"group.{LIMIT}=2")
-    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 7))
-    refused("cluster upgrade", "group", "alter", "g", "--config=consumer.session.timeout.ms=9000")
-    refused("cluster upgrade", "broker", "alter", "--all-brokers",
-            "--config=group.consumer.max.session.timeout.ms=9000")
-    kbroker("broker", "stop", "--now")
-
-
 def main():
     kbroker("listener", "add", "127.0.0.1:9092")
-    for part in command, requests, rights, in_effect, stored, level:
+    for part in command, requests, rights, in_effect, stored:
         part()
 
 

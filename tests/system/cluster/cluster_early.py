@@ -138,15 +138,9 @@ def restarted(nodes, versions):
 
 def without_level(nodes, versions, who):
     three = nodes[2]
-    early, metadata = send(three, VERSIONS), send(three, REQUESTS["Metadata"])
-    say(answer(send(three, (API_VERSIONS, 0, b""), "kbroker-probe")), f"{who} answers probes")
-    compacted = (attr(K["KBROKER_A_TOPIC_NAME"], "c") + u32(K["KBROKER_A_TOPIC_PARTITIONS"], 1) +
-                 u16(K["KBROKER_A_TOPIC_REPLICATION_FACTOR"], 1) +
-                 nlclient.config(K["KBROKER_A_TOPIC_CONFIG"], "cleanup.policy", "compact"))
-    equal("it does not call the cluster's level too low", refusal(three, "TOPIC_NEW", compacted),
-          errno.EAGAIN)
+    metadata = send(three, REQUESTS["Metadata"])
+    equal(f"{who} announces the cluster's features at once", answer(send(three, VERSIONS)), versions)
     three.start_daemon()
-    equal("its first ApiVersions has the cluster's features", answer(early), versions)
     equal("and its first Metadata is complete", view(metadata), (3, len(MISSED)))
     whole(nodes, "t")
 
@@ -156,7 +150,7 @@ def upgraded(nodes, versions):
     stop(three)
     subprocess.run(("sed", "-i", "/^cluster.level=/d", f"{three.dir}/meta.properties"), check=True)
     three.start_broker()
-    without_level(nodes, versions, "a directory of an older version")
+    without_level(nodes, versions, "a directory without a level")
 
 
 def emptied(nodes, versions):

@@ -253,8 +253,6 @@ def unknown(brokers):
 
 def main(*brokers):
     join(brokers, os.urandom(32))
-    for broker in brokers:
-        broker.client.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 9))
     survives(brokers, "half", to(2), ("message.timestamp.type", "LogAppendTime"))
     survives(brokers, "none", to(3), ("flush.policy", "async"))
     survives(brokers, "reelected", to(1))

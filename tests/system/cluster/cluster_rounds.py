@@ -71,12 +71,6 @@ def failed(one, two):
     equal("the command counts such records", command.end(), (1, 0, 3, 3))
     diag(command.said)
     say("3 records were perhaps stored" in command.said, "and says so")
-    end = position(fd, 0)["log_end"]
-    waiting = Thread(write_round, fd, [(0, [A])])
-    wait_for(lambda: position(fd, 0)["log_end"] > end)
-    lead((one, two), 2, (1, 2))
-    equal("below level 9, EREMOTE after the append is perhaps stored", waiting.result(),
-          [(-1, SIZE, "EREMOTE")])
 
 
 def main(one, two, three):
