@@ -13,3 +13,9 @@ const struct kbr_fetcher_ops *kbr_fetcher(void)
 {
 	return kbr_fetcher_ops;
 }
+
+void kbr_fetcher_wake(struct kbr_broker *broker, enum kbr_link_kind kind, s32 peer)
+{
+	if (kbr_fetcher_ops)
+		kbr_fetcher_ops->wake(broker, kind, peer);
+}

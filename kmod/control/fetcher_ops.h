@@ -15,6 +15,18 @@ struct kbr_partition;
 struct kbr_refusal;
 struct socket;
 
+/* Apart from the links that fetch, a broker has at most one link of each kind to each peer. */
+enum kbr_link_kind {
+	KBR_LINK_FOR_WRITES,		/* writes to devices (remote/forward.h) */
+	KBR_LINK_FOR_READS,		/* reads from devices (remote/read.h) */
+	KBR_LINK_FOR_DEVGROUPS,		/* device groups (devgroups/devgroup_outbox.h) */
+	KBR_LINK_FOR_CALLS,		/* calls (remote/call.h) */
+	KBR_LINK_FOR_SLOW_CALLS,	/* calls whose responses wait for a disk */
+	KBR_LINK_FOR_MARKERS,		/* markers of transactions (txn/txn_outbox.h) */
+	KBR_LINK_FOR_QUESTIONS,		/* questions about transactions */
+	KBR_LINK_KINDS
+};
+
 /**
  * struct kbr_link_wish - the fetcher's request to the daemon for an encrypted connection
  * @id: identifies this attempt in the response; never 0
@@ -31,29 +43,20 @@ struct kbr_link_wish {
  *	another leader, that ends
  * @unfollow: after it returns the fetcher does not touch @part
  * @synced: report @part's progress to its leader (kbr_replica_tell_leader()); any context but interrupts
- * @forward: a write to a device is queued for forwarding to @leader (remote/forward.h)
- * @devgroup: a message about consumer groups with /dev readers is queued for @peer
- * @remote: device readers want records of @leader (remote/read.h)
- * @call: a request is queued for @peer (remote/call.h)
- * @txn: a transaction request with API @key is queued for @peer (txn/txn_outbox.h)
+ * @wake: something is queued for the link of this @kind to @peer
  * @peer_changed: peer @id has another address or epoch, or was removed
  * @connected: the daemon answers request @id with @sock, whose reference is taken over on success, or with NULL if it
  *	could not connect; 0, or -errno and @why
  * @abort: the namespace ends: close all sockets at once; waits for no disk
  * @stop: the broker stops: nothing is touched after it returns
  *
- * Context: @follow, @unfollow, @stop: operations of the broker; @forward,
- * @devgroup, @remote, @call, @txn, @connected: process.
+ * Context: @follow, @unfollow, @stop: operations of the broker; @wake, @connected: process.
  */
 struct kbr_fetcher_ops {
 	void (*follow)(struct kbr_partition *part, s32 leader);
 	void (*unfollow)(struct kbr_partition *part);
 	void (*synced)(struct kbr_partition *part);
-	void (*forward)(struct kbr_broker *broker, s32 leader);
-	void (*devgroup)(struct kbr_broker *broker, s32 peer);
-	void (*remote)(struct kbr_broker *broker, s32 leader);
-	void (*call)(struct kbr_broker *broker, s32 peer, bool slow);
-	void (*txn)(struct kbr_broker *broker, s32 peer, s16 key);
+	void (*wake)(struct kbr_broker *broker, enum kbr_link_kind kind, s32 peer);
 	void (*peer_changed)(struct kbr_broker *broker, s32 id);
 	int (*connected)(struct kbr_broker *broker, u64 id, struct socket *sock,
 			 struct kbr_refusal *why);
@@ -65,5 +68,7 @@ struct kbr_fetcher_ops {
 void kbr_fetcher_register(const struct kbr_fetcher_ops *ops);
 /** kbr_fetcher() - the registered operations, or NULL */
 const struct kbr_fetcher_ops *kbr_fetcher(void);
+/** kbr_fetcher_wake() - call kbr_fetcher_ops.wake, if a fetcher is registered; may sleep */
+void kbr_fetcher_wake(struct kbr_broker *broker, enum kbr_link_kind kind, s32 peer);
 
 #endif /* _KBR_CONTROL_FETCHER_OPS_H */

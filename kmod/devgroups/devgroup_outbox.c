@@ -302,8 +302,8 @@ static void kbr_devgroup_outbox_work(struct work_struct *work)
 	while ((to = kbr_devgroup_next_peer(outbox, to)) >= 0) {
 		if (to == READ_ONCE(broker->id))
 			kbr_devgroup_deliver(broker);
-		else if (kbr_cluster_is_member(broker) && kbr_fetcher())
-			kbr_fetcher()->devgroup(broker, to);
+		else if (kbr_cluster_is_member(broker))
+			kbr_fetcher_wake(broker, KBR_LINK_FOR_DEVGROUPS, to);
 	}
 }
 

@@ -4,7 +4,6 @@
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
-#include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "links/fetcher.h"
 #include "links/init.h"
@@ -249,8 +248,18 @@ static void kbr_fetcher_follow(struct kbr_partition *part, s32 leader)
 	kbr_fetcher_put(fetcher);
 }
 
-/* Wake the link of kind @ops to @peer, and create it if necessary. After -ENOMEM, the next wake-up creates it. */
-static void kbr_fetcher_use(struct kbr_broker *broker, const struct kbr_link_ops *ops, s32 peer)
+static const struct kbr_link_ops *const kbr_link_kinds[KBR_LINK_KINDS] = {
+	[KBR_LINK_FOR_WRITES] = &kbr_forward_ops,
+	[KBR_LINK_FOR_READS] = &kbr_remote_ops,
+	[KBR_LINK_FOR_DEVGROUPS] = &kbr_devgroup_ops,
+	[KBR_LINK_FOR_CALLS] = &kbr_call_ops,
+	[KBR_LINK_FOR_SLOW_CALLS] = &kbr_slow_call_ops,
+	[KBR_LINK_FOR_MARKERS] = &kbr_txn_marker_ops,
+	[KBR_LINK_FOR_QUESTIONS] = &kbr_txn_question_ops,
+};
+
+/* Wake a link, and create it if necessary. After -ENOMEM, the next wake-up creates it. */
+static void kbr_fetcher_use(struct kbr_broker *broker, enum kbr_link_kind kind, s32 peer)
 {
 	struct kbr_fetcher *fetcher = kbr_fetcher_get(broker, true);
 	struct kbr_link *link;
@@ -258,37 +267,11 @@ static void kbr_fetcher_use(struct kbr_broker *broker, const struct kbr_link_ops
 	if (!fetcher)
 		return;
 	mutex_lock(&fetcher->lock);
-	link = kbr_fetcher_need_link(fetcher, ops, peer);
+	link = kbr_fetcher_need_link(fetcher, kbr_link_kinds[kind], peer);
 	if (link)
 		kbr_link_kick(link);
 	mutex_unlock(&fetcher->lock);
 	kbr_fetcher_put(fetcher);
-}
-
-static void kbr_fetcher_forward(struct kbr_broker *broker, s32 leader)
-{
-	kbr_fetcher_use(broker, &kbr_forward_ops, leader);
-}
-
-static void kbr_fetcher_devgroup(struct kbr_broker *broker, s32 peer)
-{
-	kbr_fetcher_use(broker, &kbr_devgroup_ops, peer);
-}
-
-static void kbr_fetcher_remote(struct kbr_broker *broker, s32 leader)
-{
-	kbr_fetcher_use(broker, &kbr_remote_ops, leader);
-}
-
-static void kbr_fetcher_call(struct kbr_broker *broker, s32 peer, bool slow)
-{
-	kbr_fetcher_use(broker, slow ? &kbr_slow_call_ops : &kbr_call_ops, peer);
-}
-
-static void kbr_fetcher_txn(struct kbr_broker *broker, s32 peer, s16 key)
-{
-	kbr_fetcher_use(broker, key == KBR_API_WRITE_TXN_MARKERS ? &kbr_txn_marker_ops :
-								   &kbr_txn_question_ops, peer);
 }
 
 static void kbr_fetcher_peer_changed(struct kbr_broker *broker, s32 id)
@@ -417,11 +400,7 @@ static void kbr_fetcher_stop(struct kbr_broker *broker)
 static const struct kbr_fetcher_ops kbr_fetcher_functions = {
 	.follow = kbr_fetcher_follow,
 	.unfollow = kbr_fetcher_unfollow,
-	.forward = kbr_fetcher_forward,
-	.devgroup = kbr_fetcher_devgroup,
-	.remote = kbr_fetcher_remote,
-	.call = kbr_fetcher_call,
-	.txn = kbr_fetcher_txn,
+	.wake = kbr_fetcher_use,
 	.peer_changed = kbr_fetcher_peer_changed,
 	.connected = kbr_fetcher_connected,
 	.synced = kbr_fetcher_synced,

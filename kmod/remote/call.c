@@ -100,8 +100,9 @@ int kbr_call_start(struct kbr_broker *broker, struct kbr_call *call, unsigned in
 {
 	int err = call->body.err ?: kbr_call_queue(broker->calls, call, max);
 
-	if (!err && kbr_fetcher())
-		kbr_fetcher()->call(broker, call->peer, call->slow);
+	if (!err)
+		kbr_fetcher_wake(broker, call->slow ? KBR_LINK_FOR_SLOW_CALLS : KBR_LINK_FOR_CALLS,
+				 call->peer);
 	return err;
 }
 

@@ -848,7 +848,6 @@ long kbr_forward_next_retry(struct kbr_broker *broker, s32 leader)
 void kbr_forward_kick(struct kbr_forward_stream *stream, s32 leader)
 {
 	struct kbr_broker *broker = kbr_forward_broker(stream);
-	const struct kbr_fetcher_ops *fetcher = kbr_fetcher();
 
 	if (leader == READ_ONCE(broker->id)) {
 		spin_lock(&broker->forwards->lock);
@@ -856,8 +855,8 @@ void kbr_forward_kick(struct kbr_forward_stream *stream, s32 leader)
 		if (!stream->retired)
 			mod_delayed_work(broker->work_wq, &stream->local, 0);
 		spin_unlock(&broker->forwards->lock);
-	} else if (leader >= 0 && fetcher && fetcher->forward) {
-		fetcher->forward(broker, leader);
+	} else if (leader >= 0) {
+		kbr_fetcher_wake(broker, KBR_LINK_FOR_WRITES, leader);
 	}
 }
 

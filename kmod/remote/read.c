@@ -150,13 +150,12 @@ static s32 kbr_remote_leader(const struct kbr_partition *part, s32 *epoch)
 
 static void kbr_remote_kick(struct kbr_partition *part)
 {
-	const struct kbr_fetcher_ops *fetcher = kbr_fetcher();
 	struct kbr_broker *broker = part->topic->broker;
 	s32 leader, epoch;
 
 	leader = kbr_remote_leader(part, &epoch);
-	if (leader >= 0 && leader != READ_ONCE(broker->id) && fetcher && fetcher->remote)
-		fetcher->remote(broker, leader);
+	if (leader >= 0 && leader != READ_ONCE(broker->id))
+		kbr_fetcher_wake(broker, KBR_LINK_FOR_READS, leader);
 }
 
 /* Create the &struct kbr_remote of @part, unless it exists. Returns 0 or -ENOMEM. */

@@ -1731,7 +1731,7 @@ static void kbr_lnk_test_abort(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	broker = kbr_test_get(tb);
 	kbr_fetcher()->abort(broker);
-	kbr_fetcher()->forward(broker, 2);
+	kbr_fetcher_wake(broker, KBR_LINK_FOR_WRITES, 2);
 	KUNIT_EXPECT_TRUE(test, IS_ERR_OR_NULL(rcu_access_pointer(broker->fetcher)));
 	kbr_broker_put(broker);
 	kbr_test_exit(tb);

@@ -61,8 +61,8 @@ static void kbr_txn_msg_queue(struct kbr_txn_msg *msg)
 	msg->queued = true;
 	list_add_tail(&msg->node, &txns->msgs);
 	spin_unlock(&txns->outbox_lock);
-	if (kbr_fetcher())
-		kbr_fetcher()->txn(msg->broker, msg->to, msg->key);
+	kbr_fetcher_wake(msg->broker, msg->txn ? KBR_LINK_FOR_MARKERS : KBR_LINK_FOR_QUESTIONS,
+			 msg->to);
 }
 
 struct kbr_txn_msg *kbr_txn_outbox_markers(struct kbr_txn *txn, s32 to,

@@ -122,11 +122,7 @@ void sim_trace(struct sim *s, const char *what, s64 a, s64 b, s64 c)
 }
 
 /* The simulation looks for forwarded writes and the messages of transactions by itself. */
-static void sim_ignore_forward(struct kbr_broker *broker, s32 leader)
-{
-}
-
-static void sim_ignore_txn(struct kbr_broker *broker, s32 peer, s16 key)
+static void sim_ignore_wake(struct kbr_broker *broker, enum kbr_link_kind kind, s32 peer)
 {
 }
 
@@ -146,11 +142,7 @@ static void sim_take_over(struct sim *s)
 	INIT_WORK(&s->plug, sim_plug);
 	queue_work(s->wq, &s->plug);
 	ops = *kbr_fetcher();
-	ops.forward = sim_ignore_forward;
-	ops.txn = sim_ignore_txn;
-	ops.devgroup = NULL;
-	ops.remote = NULL;
-	ops.call = NULL;
+	ops.wake = sim_ignore_wake;
 	kbr_fetcher_register(&ops);
 	kbr_clock_set_fake(&s->now);
 }
