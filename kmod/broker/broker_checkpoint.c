@@ -37,7 +37,7 @@ struct kbr_offset_row {
 
 /*
  * The last entry has the CRC-32C of the entries' lines before it. It names a partition that does
- * not exist, so Kafka and older versions ignore it, and drop it when they write the file.
+ * not exist, so Kafka ignores it, and drops it when it writes the file.
  */
 #define KBR_OFFSET_SUM_PARTITION	1
 /* Another such entry counts the writes of the log starts, to tell the newer of their two files. */

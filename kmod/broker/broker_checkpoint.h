@@ -28,7 +28,7 @@ s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topi
 /** kbr_offset_table_floor() - a tiered partition's floor in a table of log starts; -1 if none */
 s64 kbr_offset_table_floor(const struct kbr_offset_table *table, const char *topic, u32 partition);
 bool kbr_offset_table_is_empty(const struct kbr_offset_table *table);
-/** kbr_offset_table_is_summed() - had the file a checksum? Then no older version has run since */
+/** kbr_offset_table_is_summed() - had the file a checksum? Then its writer kept the others too */
 bool kbr_offset_table_is_summed(const struct kbr_offset_table *table);
 /** kbr_offset_table_serial() - of two tables of log starts, the newer has the higher number */
 s64 kbr_offset_table_serial(const struct kbr_offset_table *table);

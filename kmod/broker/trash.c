@@ -908,7 +908,7 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;
 	kept->diverged = !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_DIVERGED, KBR_FILE_RDONLY);
-	/* Repairs and older versions do not mark their copies as pinned. */
+	/* A stray or diverged copy counts as pinned even if it was stored without that mark. */
 	kept->pinned = kept->stray[0] || (kept->diverged && kbr_log_dir_bytes(broker->dir, name)) ||
 		       !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_PINNED, KBR_FILE_RDONLY);
 	kbr_log_read_topic_id(broker->dir, name, kept->id);

@@ -29,8 +29,8 @@
 #define KBR_KEPT_LOG		"log."
 #define KBR_KEPT_END		"end."
 /*
- * The first line has the CRC-32C of the others. Older versions refuse unknown keys, so it uses one
- * that a later line sets again.
+ * The first line has the CRC-32C of the others. It uses a key that a later line sets again,
+ * so a file without the checksum has the same keys.
  */
 #define KBR_KEPT_SUM		"keep.ms=%010u\n"
 #define KBR_KEPT_SUM_LEN	19

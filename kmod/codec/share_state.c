@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "codec/share_state.h"
 
-/* The versions of a head. A state without a boundary has the first, which brokers below cluster level 7 know. */
+/* The versions of a head. A state without a boundary has the first, and no pages. */
 #define KBR_SHARE_STATE_PLAIN	0
 #define KBR_SHARE_STATE_PAGED	1
 /* After a torn write, old pages and new ones together can have more jobs than a table. */

@@ -146,7 +146,7 @@ int kbr_throttled_parse(const char *text, size_t len, struct kbr_throttled *list
 		if (count && *text++ != ',')
 			return 0;
 		part = kbr_config_get_number(&text, end, KBR_TOPIC_PARTITIONS_MAX - 1);
-		/* Older versions refuse spaces around the colon, as Kafka does. */
+		/* Refuse spaces around the colon, as Kafka does. */
 		if (part < 0 || end - text < 2 || *text != ':' || !isdigit(text[-1]) ||
 		    !isdigit(text[1]))
 			return 0;

@@ -113,7 +113,7 @@ static int kbr_group_rename(struct kbr_group_ending *ending, const struct kbr_gr
 	return 0;
 }
 
-/* Does @entry belong to @topic, which may be NULL? Offsets stored by older versions have no topic id. */
+/* Does @entry belong to @topic, which may be NULL? Without a stored topic id, the name counts. */
 static bool kbr_group_entry_is_of(const struct kbr_group_entry *entry, const struct kbr_topic *topic)
 {
 	return topic && !strcmp(topic->name, entry->topic->text) &&

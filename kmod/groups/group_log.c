@@ -175,7 +175,7 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 static void kbr_group_put_headers(struct kbr_record *rec, const struct kbr_group_entry *entry,
 				  u8 buf[KBR_GROUP_HEADERS_LEN])
 {
-	/* Older versions find the id only in a sole header, and need it for a deleted topic. */
+	/* The offset of a deleted topic is stored with the topic's id as its only header. */
 	bool epoch = entry->next_epoch && !kbr_group_entry_is_kept(entry);
 
 	memcpy(buf, kbr_group_topic_header, sizeof(kbr_group_topic_header));

@@ -394,7 +394,7 @@ int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why)
 
 /*
  * A broker epoch is stored twice, because the controller refuses a broker whose epoch is too high.
- * Up to version 0.4.0 it was stored once. Returns -1 unless the file's epochs are valid and equal.
+ * A file with one epoch is valid too. Returns -1 unless the file's epochs are valid and equal.
  */
 static s64 kbr_dir_read_epoch(struct kbr_broker *broker, const char *path)
 {
@@ -460,7 +460,7 @@ void kbr_broker_dir_store_epoch(struct kbr_broker *broker)
 	if (epoch <= broker->stored_epoch || READ_ONCE(broker->dead))
 		return;
 	len = scnprintf(text, sizeof(text), KBR_EPOCH_TEXT, epoch, epoch);
-	/* Older versions expect a single line, and stop at the NUL. */
+	/* A NUL separates the copy, so that the file begins like one with a single epoch. */
 	text[strcspn(text, " ")] = '\0';
 	if (!kbr_checkpoint_replace(broker->dir, KBR_EPOCH_FILE, text, len))
 		WRITE_ONCE(broker->stored_epoch, epoch);

@@ -31,7 +31,7 @@ int kbr_broker_dir_rewrite(struct kbr_broker *broker);
 /** kbr_broker_dir_join() - record durably that the directory belongs to cluster @id */
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
 /**
- * kbr_broker_dir_announce_journal() - note in meta.properties if a journal @exists, so older releases refuse to start
+ * kbr_broker_dir_announce_journal() - note in meta.properties if a journal @exists
  * @id: the journal that a start must find and may replay; 0: any
  */
 int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists, u32 id);

@@ -140,7 +140,7 @@ void kbr_metadata_encode_broker(struct kbr_metadata_buf *out,
 	kbr_attr_put_u16(out, KBROKER_A_BROKER_MODE, broker->mode);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_CONFIG, &broker->configs);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_DEFAULT, &broker->defaults);
-	/* These attributes are omitted while they are unused, so that older modules can still read the record. */
+	/* These attributes are omitted while they are unused. */
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_DYNAMIC, &broker->dynamic);
 	if (broker->producer_ids)
 		kbr_attr_put_u64(out, KBROKER_A_BROKER_PRODUCER_IDS, broker->producer_ids);

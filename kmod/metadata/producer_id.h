@@ -8,7 +8,7 @@
  * Documentation/internals/syncs.rst computes the chance that two starts overlap.
  *
  * A standalone broker takes its ids from the 2^61 numbers that begin at 2^61, and a member of a
- * cluster from the next 2^61. Versions up to 0.3.0 counted from 0, and stayed below both ranges.
+ * cluster from the next 2^61. Stored ids that were counted from 0 lie below both ranges.
  */
 #ifndef _KBR_METADATA_PRODUCER_ID_H
 #define _KBR_METADATA_PRODUCER_ID_H
@@ -25,8 +25,8 @@ struct kbr_broker;
 /**
  * struct kbr_producer_ids - the ids of a broker
  * @last: a counter; modulo KBR_PRODUCER_ID_RANGE, it is the position of the last issued id in the broker's range
- * @reserved: how far a version up to 0.3.0 has counted in this directory. It stays in the metadata
- *	log in case that version comes back.
+ * @reserved: how far the ids of this directory were counted from 0, if its metadata log says so.
+ *	The number is only carried along.
  * @fork: draws @last again when a virtual machine continues from a snapshot of its memory
  */
 struct kbr_producer_ids {

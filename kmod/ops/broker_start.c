@@ -513,7 +513,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	kbr_start_delete_leftovers(broker);
 	recovery_point = kbr_offset_table_find(start->recovery, KBR_METADATA_TOPIC, 0);
 	log_start = kbr_offset_table_find(start->starts, KBR_METADATA_TOPIC, 0);
-	/* An older version does not update the copy of the broker's record. */
+	/* Beside a checkpoint without a checksum, the copy of the broker's record may be old. */
 	if (kbr_cluster_is_member(broker) && kbr_offset_table_is_summed(start->hws))
 		synced = kbr_offset_table_find(start->hws, KBR_METADATA_TOPIC, 0);
 	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start, synced,

@@ -26,7 +26,7 @@ static int kbr_start_take_copy(struct kbr_broker *broker)
 
 	if (kbr_offset_table_is_empty(last))
 		last = start->recovery;
-	/* Kafka and older versions write no checksum, and do not update the copy. */
+	/* Beside a checkpoint without a checksum, such as Kafka's, the copy may be old. */
 	if (!kbr_offset_table_is_empty(last) && !kbr_offset_table_is_summed(last))
 		return 0;
 	if (kbr_offset_table_read(broker->dir, KBR_START_COPY, &copy) == -ENOMEM)
@@ -109,7 +109,7 @@ int kbr_start_check_topics(struct kbr_broker *broker, struct kbr_refusal *why)
 int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	static const char * const files[] = { ".acls", ".users", ".entries" };
-	/* An older version changes these files without their checksums. */
+	/* Beside a checkpoint without a checksum, the checksums of these files may be old. */
 	bool strict = broker->start->clean && kbr_offset_table_is_summed(broker->start->recovery);
 	int i, err = 0;
 

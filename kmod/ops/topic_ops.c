@@ -491,7 +491,7 @@ static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_ke
 	if (err && err != -ENOENT)
 		return err;
 	err = kbr_partition_open(part, false, log->recovery, log->start, log->hw, &report);
-	/* An older version may have deleted the topic. */
+	/* The log may have been stored without a record of its gaps. */
 	if (kbr_partition_opened(part))
 		kbr_log_settle_gaps(&part->log, report.missing_segment >= 0);
 	if (!err && !kept->marked) {

@@ -183,7 +183,7 @@ static void kbr_broker_test_kafkas_directory(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* What an older version wrote is completed for Kafka's tools, unless the disk is full. */
+/* A short meta.properties is completed for Kafka's tools, unless the disk is full. */
 static void kbr_broker_test_old_directory(struct kunit *test)
 {
 	static const char old[] = "version=1\nnode.id=7\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ\n";

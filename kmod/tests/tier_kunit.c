@@ -950,7 +950,7 @@ static void kbr_tt_test_newest(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_tt_newest(tt, 12, S64_MAX - 1), 12);
 	KUNIT_EXPECT_EQ(test, kbr_tt_search(tt, S64_MAX), -1);
 	kbr_tt_sleep(60000);
-	/* A service of 0.6.0 finds nothing. */
+	/* The service finds nothing. */
 	KUNIT_EXPECT_GE(test, kbr_tt_newest(tt, -1, -1), KBR_TT_LOCAL);
 	kbr_tt_sleep(60000);
 	KUNIT_EXPECT_GE(test, kbr_tt_newest(tt, 12, 0), KBR_TT_LOCAL);

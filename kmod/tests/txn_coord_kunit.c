@@ -712,7 +712,7 @@ static void kbr_tc_test_owed_time(struct kunit *test)
 	kbr_clock_set_fake(NULL);
 }
 
-/* Write the file of the only deleted topic as version 0.2.0 does. */
+/* Write the file of the only deleted topic in the form whose markers are not kept. */
 static void kbr_tc_age_deleted(struct kbr_test_server *ts)
 {
 	struct kbr_kept kept = {};

@@ -113,7 +113,7 @@ void kbr_share_joined_put(struct kbr_wire_writer *w, const struct kbr_share_join
 	kbr_put_s32(w, joined->epoch);
 }
 
-/* Only a value that needs version 1 has it, so that older versions of kbroker can read the others. */
+/* A value is stored in version 0 unless it has a field that only version 1 holds. */
 static s16 kbr_share_value_version(enum kbr_group_record_kind kind, const struct kbr_share_value *value)
 {
 	return kind == KBR_GROUP_RECORD_SHARE ? !!value->payer :

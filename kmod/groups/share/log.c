@@ -433,7 +433,7 @@ static void kbr_share_log_sweep_locked(struct kbr_group *group)
 
 void kbr_share_log_loaded_locked(struct kbr_group *group)
 {
-	/* Drop the share state if an older release, without share groups, has reused the name for a consumer group. */
+	/* If the log also has a consumer group's records under this name, drop the share state. */
 	if (group->kind == KBR_GROUP_CONSUMER || group->members_count || group->offsets_count || group->record >= 0)
 		kbr_share_log_free_locked(group);
 	else if (group->share)
