@@ -14,6 +14,7 @@
 #include "base/spare.h"
 #include "base/version.h"
 #include "broker/broker.h"
+#include "broker/partition_life.h"
 #include "chardev/chardev.h"
 #include "control/net.h"
 #include "fs/kbrokerfs.h"
@@ -30,9 +31,12 @@ static int __init kbr_init(void)
 	err = kbr_offload_init();
 	if (err)
 		return err;
-	err = kbr_broker_init();
+	err = kbr_partition_init();
 	if (err)
 		goto exit_offload;
+	err = kbr_broker_init();
+	if (err)
+		goto exit_partition;
 	err = kbr_broker_ops_init();
 	if (err)
 		goto exit_broker;
@@ -63,6 +67,8 @@ exit_ops:
 	kbr_broker_ops_exit();
 exit_broker:
 	kbr_broker_exit();
+exit_partition:
+	kbr_partition_exit();
 exit_offload:
 	kbr_offload_exit();
 	return err;
@@ -80,6 +86,7 @@ static void __exit kbr_exit(void)
 	kbr_net_unregister();
 	kbr_broker_ops_exit();
 	kbr_broker_exit();
+	kbr_partition_exit();
 	kbr_offload_exit();
 	kbr_spares_drain();
 }

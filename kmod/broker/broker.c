@@ -17,13 +17,9 @@
 #include "base/clock.h"
 #include "base/spare.h"
 #include "broker/broker.h"
-#include "broker/cluster.h"
-#include "broker/partition_life.h"
 #include "broker/server_ops.h"
-#include "broker/topic.h"
 #include "control/config_set.h"
 #include "control/event.h"
-#include "control/hooks.h"
 #include "control/op.h"
 
 /* Protects the list of brokers. It nests inside every admin mutex and is held briefly. */
@@ -40,29 +36,25 @@ static struct workqueue_struct *kbr_release_wq;
 
 /* ---- allocation and release ---- */
 
-static void kbr_broker_release_work(struct work_struct *work)
+void kbr_broker_destroy_queues(struct kbr_broker *broker)
 {
-	struct kbr_broker *broker = container_of(work, struct kbr_broker, release);
-	unsigned int i;
-
-	/* A writer that was throttled during the broker's stop may have queued the periodic work again. */
-	cancel_delayed_work_sync(&broker->upkeep);
-	kbr_trash_stop(broker);
-	kbr_trash_free(broker);
 	/* The worker that dropped the last reference may still be returning. */
 	destroy_workqueue(broker->ops_wq);
 	destroy_workqueue(broker->work_wq);
 	cleanup_srcu_struct(&broker->io);
 	kbr_log_env_exit(&broker->env);
+}
+
+void kbr_broker_free(struct kbr_broker *broker)
+{
+	unsigned int i;
+
 	kbr_config_set_free(&broker->static_set);
 	kbr_config_set_free(&broker->dynamic_set);
 	kbr_config_set_free(&broker->config_set);
 	kbr_config_set_free(&broker->default_set);
 	mem_cgroup_put(broker->memcg);
-	/* The hook sends the remaining audit records over netlink, so call it before dropping the namespace. */
-	kbr_hooks.broker_free(broker);
 	kbr_net_put(broker->knet);
-	kbr_cluster_free(broker);
 	kbr_listener_params_free(broker->listeners, broker->listeners_count);
 	for (i = 0; i < ARRAY_SIZE(broker->latency); i++)
 		kbr_latency_free(&broker->latency[i]);
@@ -143,8 +135,6 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 	broker->topics_by_id = RB_ROOT;
 	init_rwsem(&broker->topics_sem);
 	mutex_init(&broker->checkpoint_lock);
-	kbr_trash_init(broker);
-	kbr_tier_init(&broker->tier);
 	init_waitqueue_head(&broker->unsynced_wait);
 	kbr_throttle_init(&broker->leader_throttle);
 	kbr_throttle_init(&broker->follower_throttle);
@@ -155,7 +145,6 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 	generate_random_uuid(broker->incarnation);
 	broker->previous_epoch = -1;
 	broker->stored_epoch = -1;
-	INIT_WORK(&broker->release, kbr_broker_release_work);
 	broker->started_ms = kbr_clock_now_ms();
 	return broker;
 }
@@ -376,16 +365,6 @@ bool kbr_brokers_wait_stopped(unsigned long timeout)
 	return wait_event_timeout(kbr_brokers_wait, list_empty(&kbr_brokers), timeout);
 }
 
-void kbr_broker_wake(struct kbr_broker *broker)
-{
-	struct kbr_topic *topic;
-
-	for (topic = kbr_topic_next(broker, NULL); topic;
-	     topic = kbr_topic_walk_next(broker, topic))
-		kbr_topic_wake(topic);
-	wake_up_all(&broker->unsynced_wait);
-}
-
 void kbr_broker_room_made(struct kbr_broker *broker)
 {
 	smp_mb();	/* pairs with the one in kbr_broker_has_room() */
@@ -468,20 +447,13 @@ int kbr_broker_init(void)
 {
 	int err;
 
-	err = kbr_partition_init();
-	if (err)
-		return err;
 	/* No WQ_MEM_RECLAIM: reclaim never waits for this queue, and its work waits for SRCU's workqueue. */
 	kbr_release_wq = alloc_workqueue("kbr-release", WQ_UNBOUND, 0);
-	if (!kbr_release_wq) {
-		kbr_partition_exit();
+	if (!kbr_release_wq)
 		return -ENOMEM;
-	}
 	err = kbr_brokers_pm_init();
-	if (err) {
+	if (err)
 		destroy_workqueue(kbr_release_wq);
-		kbr_partition_exit();
-	}
 	return err;
 }
 
@@ -492,5 +464,4 @@ void kbr_broker_exit(void)
 	wait_event(kbr_brokers_wait, !atomic_read(&kbr_brokers_count));
 	/* This also waits until the last release work has returned. */
 	destroy_workqueue(kbr_release_wq);
-	kbr_partition_exit();
 }

@@ -416,8 +416,16 @@ void kbr_broker_exit(void);
 
 /* For ops/, which starts and stops brokers */
 
-/** kbr_broker_alloc() - allocate an unpublished broker with one reference; NULL without memory */
+/**
+ * kbr_broker_alloc() - allocate an unpublished broker with one reference; NULL without memory
+ *
+ * The caller must initialize kbr_broker.release, which runs after the last reference is dropped.
+ */
 struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broker_params *params);
+/** kbr_broker_destroy_queues() - in kbr_broker.release: wait for the last workers of @broker */
+void kbr_broker_destroy_queues(struct kbr_broker *broker);
+/** kbr_broker_free() - the last step of kbr_broker.release */
+void kbr_broker_free(struct kbr_broker *broker);
 /**
  * kbr_broker_publish() - add @broker to the module's list of brokers, which takes a reference
  *
@@ -469,7 +477,5 @@ int kbr_broker_queue_locked(struct kbr_broker *broker, struct kbr_task *task, in
 /** kbr_broker_raise() - send a netlink event with the current state of @broker */
 void kbr_broker_raise(struct kbr_broker *broker);
 void kbr_broker_set_state(struct kbr_broker *broker, enum kbr_broker_state state);
-/** kbr_broker_wake() - wake all readers and writers that sleep on any topic of @broker */
-void kbr_broker_wake(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_BROKER_H */

@@ -13,7 +13,6 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "broker/cluster_internal.h"
-#include "broker/replica_resign.h"
 #include "control/event.h"
 #include "control/fetcher_ops.h"
 #include "control/hooks.h"
@@ -376,8 +375,6 @@ unlock:
 		kbr_fetcher()->peer_changed(broker, READ_ONCE(broker->id));
 	if (!err && change->has_tls && change->tls == KBROKER_CLUSTER_TLS_REQUIRED)
 		kbr_server()->require_tls(broker);
-	if (!err && change->has_withdrawn)
-		kbr_replicas_withdraw(broker, change->withdrawn);
 	if (news)
 		kbr_event_raise(broker->knet, &event);
 	return err;

@@ -109,7 +109,7 @@ struct kbr_cluster_info {
  * @has_lacks_topics: @lacks_topics is valid
  * @lacks_topics: see kbr_cluster_lacks_topics()
  * @has_withdrawn: @withdrawn is valid
- * @withdrawn: enum kbroker_withdrawn
+ * @withdrawn: enum kbroker_withdrawn, for kbr_replicas_withdraw()
  */
 struct kbr_cluster_change {
 	bool has_id;
@@ -299,7 +299,7 @@ void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_s
 int kbr_cluster_prove(struct kbr_broker *broker, const struct kvec *parts, unsigned int count,
 		      u8 mac[KBR_CLUSTER_MAC_SIZE]);
 
-/* The beginning and end of a membership, for metadata/broker_dir.c, ops/ and broker.c */
+/* The beginning and end of a membership, for metadata/broker_dir.c and ops/ */
 
 /** kbr_cluster_create() - make @broker, which is not running yet, a member of cluster @id */
 int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16]);

@@ -386,3 +386,13 @@ void kbr_topic_wake(struct kbr_topic *topic)
 	wake_up_all(&topic->wait);
 	kbr_handles_wake(topic);
 }
+
+void kbr_topics_wake(struct kbr_broker *broker)
+{
+	struct kbr_topic *topic;
+
+	for (topic = kbr_topic_next(broker, NULL); topic;
+	     topic = kbr_topic_walk_next(broker, topic))
+		kbr_topic_wake(topic);
+	wake_up_all(&broker->unsynced_wait);
+}

@@ -247,6 +247,8 @@ int kbr_topic_alloc_minors(struct kbr_topic *topic, struct kbr_partition_array *
 void kbr_topic_free_minors(struct kbr_topic *topic);
 /** kbr_topic_wake() - wake all readers and writers of @topic and its partitions */
 void kbr_topic_wake(struct kbr_topic *topic);
+/** kbr_topics_wake() - wake all readers and writers that sleep on any topic of @broker */
+void kbr_topics_wake(struct kbr_broker *broker);
 struct kbr_partition_array *kbr_topic_array(struct kbr_topic *topic);
 
 #endif /* _KBR_BROKER_TOPIC_H */

@@ -25,7 +25,6 @@ struct kbr_txn_marker;
 /**
  * struct kbr_hooks - the calls from lower folders to higher ones
  * @net_exit: a network namespace ends: stop its broker without waiting for a disk
- * @broker_free: a broker is being freed: free the state that higher folders attached to it
  * @peer_changed: broker @id was added to the cluster, changed (epoch, session, address)
  *	or was removed
  * @leader_changed: a partition may have another leader, or no replica here
@@ -43,7 +42,6 @@ struct kbr_txn_marker;
  */
 struct kbr_hooks {
 	void (*net_exit)(struct kbr_net *knet);
-	void (*broker_free)(struct kbr_broker *broker);
 	void (*peer_changed)(struct kbr_broker *broker, s32 id);
 	void (*leader_changed)(struct kbr_partition *part);
 	void (*replicas_free)(struct kbr_replicas *reps);

@@ -302,7 +302,7 @@ static void kbr_broker_drain_work(struct work_struct *work)
 
 	/* The followers' Fetches now send the high watermarks that they have deferred. */
 	if (kbr_cluster_is_member(broker))
-		kbr_broker_wake(broker);
+		kbr_topics_wake(broker);
 	if (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues))
 		kbr_shares_drain(broker);
 	/* The jobs come first, because they may write. */
@@ -417,7 +417,7 @@ void kbr_broker_net_exit(struct kbr_net *knet)
 	kbr_server()->abort(broker);
 	if (kbr_fetcher())
 		kbr_fetcher()->abort(broker);
-	kbr_broker_wake(broker);
+	kbr_topics_wake(broker);
 	kbr_broker_put(broker);
 }
 

@@ -8,9 +8,11 @@
 
 struct kbr_broker;
 
-/** kbr_broker_parts_alloc() - allocate and initialize the parts of a new broker; 0, -ENOMEM */
+/**
+ * kbr_broker_parts_alloc() - allocate and initialize the parts of a new broker
+ *
+ * The broker's last reference frees them, also after an error. Return: 0; -ENOMEM.
+ */
 int kbr_broker_parts_alloc(struct kbr_broker *broker);
-/** kbr_broker_parts_free() - free the parts of @broker, if they were allocated */
-void kbr_broker_parts_free(struct kbr_broker *broker);
 
 #endif /* _KBR_OPS_BROKER_PARTS_H */

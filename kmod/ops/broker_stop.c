@@ -151,7 +151,7 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 	int err = 0;
 
 	WRITE_ONCE(broker->dead, true);
-	kbr_broker_wake(broker);
+	kbr_topics_wake(broker);
 	synchronize_srcu(&broker->io);
 	cancel_delayed_work_sync(&broker->upkeep);
 	cancel_delayed_work_sync(&broker->cleaner);

@@ -7,6 +7,7 @@
 #include "auth/user.h"
 #include "base/base64.h"
 #include "broker/readiness.h"
+#include "broker/replica_resign.h"
 #include "broker/server_ops.h"
 #include "control/event.h"
 #include "control/op.h"
@@ -65,6 +66,16 @@ static int kbr_cluster_check_id(struct kbr_broker *broker, const struct kbr_clus
 			  broker->name, text);
 }
 
+static int kbr_cluster_update(struct kbr_broker *broker, const struct kbr_cluster_change *change,
+			      struct kbr_refusal *why)
+{
+	int err = kbr_cluster_apply(broker, change, why);
+
+	if (!err && change->has_withdrawn)
+		kbr_replicas_withdraw(broker, change->withdrawn);
+	return err;
+}
+
 static int kbr_cluster_join_run(struct kbr_task *task)
 {
 	struct kbr_cluster_change *change = &container_of(task, struct kbr_join_task, task)->change;
@@ -89,7 +100,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 		kbr_metadata_copy_broker(broker, &own);
 		kbr_event_raise(broker->knet, &event);
 	}
-	return err ?: kbr_cluster_apply(broker, change, why);
+	return err ?: kbr_cluster_update(broker, change, why);
 }
 
 static int kbr_cluster_join(struct kbr_broker *broker, const struct kbr_cluster_change *change,
@@ -163,7 +174,7 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 		return err;
 	if (!kbr_cluster_is_member(broker))
 		return kbr_cluster_join(broker, change, op_id, why);
-	err = kbr_cluster_apply(broker, change, why);
+	err = kbr_cluster_update(broker, change, why);
 	if (!err && change->has_metadata_offset)
 		kbr_readiness_check(broker);
 	return err;

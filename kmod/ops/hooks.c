@@ -8,7 +8,6 @@
 #include "groups/group_lead.h"
 #include "groups/group_txn.h"
 #include "ops/broker_ops.h"
-#include "ops/broker_parts.h"
 #include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "remote/forward.h"
@@ -39,7 +38,6 @@ static void kbr_hook_replicas_free(struct kbr_replicas *reps)
 
 const struct kbr_hooks kbr_hooks = {
 	.net_exit = kbr_broker_net_exit,
-	.broker_free = kbr_broker_parts_free,
 	.peer_changed = kbr_devgroups_peer_changed,
 	.leader_changed = kbr_hook_leader_changed,
 	.replicas_free = kbr_hook_replicas_free,
