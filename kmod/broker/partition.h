@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * A partition: its role, its high watermark and its waiters. Every front end
- * reads and writes its log through these functions.
+ * reads and writes its log through partition_read.h and partition_write.h.
  *
  * A standalone broker leads all its partitions, and the high watermark is the
  * synced end of the log (with flush.policy=async, the end of the log). In a
@@ -211,48 +211,11 @@ struct kbr_produce {
 };
 
 /**
- * kbr_partition_produce() - validate and append; does not wait for acks
- *
- * Asks for a sync where @p->acks needs one (and lets the background do it
- * otherwise). Interruptible until the append begins.
- *
- * Return: 0; -EBADMSG, -EINVAL, -EMSGSIZE, -EFBIG, -ETIME, -EOPNOTSUPP as kbr_batch_validate(); -ENOLINK in-sync set
- * too small; -ENODEV gone; -EREMOTE another broker leads it; -EIO stopped; -ENOSPC; -EROFS internal topic, or
- * @p->mirror does not fit the topic; -ERANGE the mirror ends elsewhere; -EAGAIN; -EINTR; -ENOMEM; -EILSEQ, -EKEYEXPIRED
- * idempotent producer; -EUNATCH not a part of the transaction that the producer has open; -ENOTCONN it would begin a
- * transaction in the partition: ask the transaction's coordinator whether the partition belongs to it, then call again
- * with the same @p->txn_guard. If a batch or marker of that producer was appended meanwhile, the call returns -ENOTCONN
- * again. A caller that already knows that the partition belongs to the transaction sets KBR_TXN_GUARD_KNOWN.
- */
-int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p);
-
-/**
- * kbr_partition_check() - validate the batches of @p as the leader of @part would, without appending
- *
- * Return: 0, or the error that kbr_partition_produce() would return for the batches.
- */
-int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p);
-/** kbr_partition_note_append_error() - keep an error of kbr_log_append() that is no refusal */
-void kbr_partition_note_append_error(struct kbr_partition *part, int err);
-
-/**
  * kbr_partition_synced_hw() - return the high watermark that @part will have once the leader has synced its log
  *
  * That is the log end if there are no other replicas; otherwise the current value is returned. Context: any.
  */
 s64 kbr_partition_synced_hw(const struct kbr_partition *part);
-/**
- * kbr_partition_want_sync() - request a sync of the appended records: at once if a writer waits, otherwise soon
- * @async: flush.policy is async: upkeep syncs later, unless flush.ms, flush.messages or the unsynced bytes demand it
- *	now
- *
- * Context: inside an I/O section.
- */
-void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async);
-/** kbr_partition_request_sync() - request the sync that @p->defer_sync postponed, if @p->acks needs one */
-void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p);
-/** kbr_partition_sync_markers() - request an immediate sync of transaction markers; see kbr_partition_marked() */
-void kbr_partition_sync_markers(struct kbr_partition *part);
 
 /**
  * kbr_partition_acked() - the non-blocking form of kbr_partition_wait_acks()
@@ -317,23 +280,6 @@ static inline s64 kbr_partition_stable(struct kbr_partition *part)
 }
 
 /**
- * kbr_partition_read() - copy whole batches from @pos on, up to the high watermark
- *
- * Return: as kbr_log_read(); 0 at the high watermark, or until remote records have arrived;
- * -ENODATA gone (end of file).
- */
-ssize_t kbr_partition_read(struct kbr_partition *part, struct kbr_log_pos *pos,
-			   struct iov_iter *to, size_t *room);
-
-/**
- * kbr_partition_read_committed() - kbr_partition_read() up to the last stable offset
- * @committed: as for kbr_log_read(); NULL: up to the high watermark, as kbr_partition_read()
- */
-ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_pos *pos,
-				     struct iov_iter *to, size_t *room,
-				     struct kbr_log_committed *committed);
-
-/**
  * struct kbr_partition_bounds - the offsets that a fetch reports along with the records
  * @start: log start, which includes remote storage
  * @hw: high watermark
@@ -349,67 +295,6 @@ struct kbr_partition_bounds {
 
 /* The bounds of a partition whose log is not accessible */
 #define KBR_PARTITION_NO_BOUNDS	((struct kbr_partition_bounds) { .start = -1, .hw = -1, .stable = -1 })
-
-/** kbr_partition_get_bounds() - fill in @bounds; 0, -ENODATA if the topic is gone, -EIO if the log is not open */
-int kbr_partition_get_bounds(struct kbr_partition *part, struct kbr_partition_bounds *bounds);
-
-/**
- * kbr_partition_map() - find whole batches from @pos up to the high watermark, to be sent without a copy
- * @max: as kbr_log_map()
- * @slice: result; it pins only the segment and its file, so neither the topic's deletion nor the broker's stop waits
- *	for it, but the directory must live until kbr_log_unmap()
- * @bounds: out: sampled before @slice was looked up
- *
- * Return: 1 with a slice; 0 nothing below the high watermark; -ERANGE outside of the log; -EBADMSG damage; -EIO;
- * -ENOMEM; -ENODATA gone; for remote records, as kbr_tier_map(). @bounds is set unless the topic
- * is gone.
- */
-int kbr_partition_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
-		      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
-
-/** kbr_partition_map_committed() - kbr_partition_map() up to the last stable offset */
-int kbr_partition_map_committed(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
-				struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
-
-/**
- * kbr_partition_check_epoch() - compare a client's @epoch with the current leader epoch
- * @epoch: -1: the client does not know
- *
- * Return: 0; -ESTALE it is older; -ESRCH it is newer; -ENODATA gone.
- */
-int kbr_partition_check_epoch(struct kbr_partition *part, s32 epoch);
-
-/** kbr_partition_epoch_end() - find where leader epoch @epoch ends; 0, -ENODATA topic gone, -EREMOTE, -EIO */
-int kbr_partition_epoch_end(struct kbr_partition *part, s32 epoch, s32 *found, s64 *end);
-
-/** kbr_partition_epoch_at() - leader epoch of the record at @offset, -1 unknown */
-s32 kbr_partition_epoch_at(struct kbr_partition *part, s64 offset);
-
-/**
- * kbr_partition_find_latest_time() - the first record with the largest timestamp
- *
- * Return: as kbr_partition_find_time(); -EINPROGRESS: it is not committed yet.
- */
-int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 *found);
-
-/**
- * kbr_partition_find_time() - the first committed record with a timestamp at or after @timestamp
- * @offset: out: exact record offset, -1 if none
- * @found: out: that record's timestamp, -1 if none
- *
- * Return: 0; -ENODATA gone; other errors of the log, and those of kbr_tier_find_time().
- */
-int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found);
-/** kbr_partition_find_local_time() - kbr_partition_find_time() among the records on the disk */
-int kbr_partition_find_local_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
-				  s64 *found);
-/**
- * kbr_partition_await_time() - kbr_partition_find_time() that waits for remote storage
- *
- * Return: never -EINPROGRESS, but -ETIMEDOUT after @timeout_ms, or -EINTR.
- */
-int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found,
-			     s64 timeout_ms);
 
 /**
  * struct kbr_partition_lag - how far a position is behind the end
@@ -461,22 +346,8 @@ struct kbr_partition_info {
 	struct kbr_log_stats stats;
 };
 
-/** kbr_partition_producers() - serialize the log's idempotent producers as kbr_producer_encode() does; 0 or -errno */
-int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len);
-/** kbr_partition_history() - copy that history into *@buf, to be kvfree()d; 0 or -errno */
-int kbr_partition_history(struct kbr_partition *part, void **buf, size_t *len);
-/** kbr_partition_newest_ms() - return the approximate timestamp of the last record, -1 if this broker knows none */
-s64 kbr_partition_newest_ms(struct kbr_partition *part);
 /** kbr_partition_describe() - fill @info; at any time while a reference on the topic is held */
 void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_info *info);
-
-/**
- * kbr_partition_map_replica() - as kbr_partition_map(), for a follower: up to the log end
- *
- * The caller must have called kbr_replica_fetched().
- */
-int kbr_partition_map_replica(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
-			      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
 
 /** kbr_partition_check_leader() - return -EREMOTE if this broker does not lead @part, otherwise 0 */
 static inline int kbr_partition_check_leader(const struct kbr_partition *part)
@@ -499,14 +370,6 @@ static inline bool kbr_partition_serves(const struct kbr_partition *part)
 
 /** kbr_partition_advance() - handle a completed sync, or a failed one (@err), and wake the waiters */
 void kbr_partition_advance(struct kbr_partition *part, int err);
-/**
- * kbr_partition_check_room() - test whether the disk can take @len more bytes
- * @buf: @len arbitrary bytes for a trial write; they do not stay in the log
- *
- * Context: may sleep. Return: 0, also where this broker does not lead; -ENOSPC; -EIO; -EROFS an internal
- * topic, or a mirror.
- */
-int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len);
 /** kbr_partition_wake() - wake all readers and writers of @part, for example when its topic or broker ends */
 void kbr_partition_wake(struct kbr_partition *part);
 

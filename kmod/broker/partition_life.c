@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The life of a partition: created, opened when the broker starts, stopped at
- * damage, repaired after a failed sync, deleted. partition.c has produce and
- * fetch.
+ * damage, repaired after a failed sync, deleted. partition_write.c and
+ * partition_read.c have produce and fetch.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 

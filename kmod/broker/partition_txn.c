@@ -9,7 +9,9 @@
 #include "base/offload.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "control/hooks.h"
 

@@ -35,6 +35,7 @@
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/disk_reserve.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"

@@ -10,6 +10,7 @@
 #include <linux/uaccess.h>
 
 #include "auth/access.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "chardev/batch.h"
 #include "chardev/ioctl.h"

@@ -7,6 +7,7 @@
 #include <linux/sched/signal.h>
 
 #include "broker/broker.h"
+#include "broker/partition_read.h"
 #include "broker/pause.h"
 #include "broker/replica.h"
 #include "chardev/open.h"

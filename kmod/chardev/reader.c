@@ -13,6 +13,7 @@
 #include <linux/uio.h>
 
 #include "broker/cluster.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "chardev/member.h"
 #include "chardev/open.h"

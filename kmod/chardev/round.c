@@ -12,6 +12,7 @@
 #include <linux/uaccess.h>
 #include <linux/uio.h>
 
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "chardev/batch.h"
 #include "chardev/open.h"

@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "broker/replica_proof.h"
 #include "chardev/open.h"

@@ -15,6 +15,7 @@
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
 #include "broker/replica_resign.h"
 #include "broker/topic.h"
 #include "codec/compress/unpack.h"

@@ -26,6 +26,7 @@
 #include "broker/devnode.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/partition_read.h"
 #include "broker/pause.h"
 #include "broker/topic.h"
 #include "fs/kbrokerfs.h"

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
+#include "broker/partition_write.h"
 #include "codec/txn_marker.h"
 #include "coord/coord_lead.h"
 #include "coord/coord_load.h"

@@ -11,6 +11,7 @@
  * commit without it is lowered only by a rescue, whose epochs are far above all earlier ones.
  */
 #include "broker/cluster.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "codec/hold.h"

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "broker/handle.h"
 #include "broker/partition_lag.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "netlink/nl.h"

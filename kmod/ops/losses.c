@@ -16,7 +16,9 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "ops/losses.h"
 #include "share/call.h"

@@ -9,6 +9,7 @@
 #include <linux/string.h>
 
 #include "base/limits.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "control/fetcher_ops.h"
 #include "metadata/producer_id.h"

@@ -2,6 +2,7 @@
 /* A leader's copies of uncommitted device writes; see forward_keep.h. */
 #include "base/limits.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "remote/forward_internal.h"
 #include "remote/forward_keep.h"

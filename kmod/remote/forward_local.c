@@ -9,6 +9,7 @@
 #include <linux/string.h>
 
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica_proof.h"
 #include "control/hooks.h"
 #include "remote/forward_internal.h"

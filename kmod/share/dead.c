@@ -11,6 +11,7 @@
 
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "codec/dead_letter.h"
 #include "control/config_set.h"

@@ -15,6 +15,7 @@
 #include <linux/slab.h>
 
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
 #include "codec/dead_letter.h"
 #include "share/queue.h"

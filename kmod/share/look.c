@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "broker/partition_lag.h"
+#include "broker/partition_read.h"
 #include "share/look.h"
 #include "share/queue.h"
 

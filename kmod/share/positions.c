@@ -7,6 +7,7 @@
  */
 #include <linux/slab.h>
 
+#include "broker/partition_read.h"
 #include "codec/kafka_error.h"
 #include "control/config_set.h"
 #include "groups/group_lead.h"

@@ -30,6 +30,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/group_record.h"

@@ -12,6 +12,8 @@
 #include "base/expiry_clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/expiry.h"
+#include "broker/partition_read.h"
+#include "broker/partition_write.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"

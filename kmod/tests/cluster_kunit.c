@@ -11,6 +11,7 @@
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/partition_life.h"
+#include "broker/partition_write.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
 #include "storage/checkpoint.h"

@@ -8,6 +8,7 @@
 #include <linux/uio.h>
 
 #include "base/limits.h"
+#include "broker/partition_write.h"
 #include "chardev/lines.h"
 #include "chardev/read.h"
 #include "chardev/reader.h"

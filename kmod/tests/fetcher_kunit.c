@@ -14,6 +14,7 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster_internal.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "broker/replica_follow.h"

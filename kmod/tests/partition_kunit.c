@@ -10,6 +10,8 @@
 
 #include "base/clock.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
+#include "broker/partition_write.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"

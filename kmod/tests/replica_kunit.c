@@ -11,6 +11,8 @@
 
 #include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"

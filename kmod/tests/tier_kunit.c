@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
+#include "broker/partition_read.h"
 #include "broker/tier_file.h"
 #include "control/config_set.h"
 #include "ops/topic_ops.h"

@@ -7,7 +7,9 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/trash.h"
 #include "control/config_set.h"
 #include "coord/coord_load.h"

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
+#include "broker/partition_write.h"
 #include "codec/proto/group_record.h"
 #include "codec/proto/proto.h"
 #include "codec/proto/txn_record.h"

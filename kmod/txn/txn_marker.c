@@ -27,6 +27,7 @@
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "txn/txn_log.h"
 #include "txn/txn_outbox.h"

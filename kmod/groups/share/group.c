@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "codec/share_state.h"
 #include "groups/group_config.h"

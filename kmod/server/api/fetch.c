@@ -19,6 +19,7 @@
 #include "base/error.h"
 #include "broker/cluster.h"
 #include "broker/mode.h"
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "server/request.h"
 

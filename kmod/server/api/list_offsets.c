@@ -14,6 +14,8 @@
 #include "base/unpack_turn.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/partition_read.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "server/request.h"
 

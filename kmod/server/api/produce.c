@@ -26,6 +26,7 @@
 #include "broker/mode.h"
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "broker/replica_proof.h"
 #include "codec/compress/unpack.h"

@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "broker/partition_txn.h"
+#include "broker/partition_write.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/txn_state.h"
 #include "server/request.h"

@@ -4,8 +4,10 @@
 #include <linux/slab.h>
 #include <linux/uio.h>
 
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
 #include "broker/broker_checkpoint.h"
+#include "broker/partition_write.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"

@@ -3,6 +3,7 @@
 #include <linux/bitmap.h>
 #include <linux/uio.h>
 
+#include "broker/partition_read.h"
 #include "codec/crc32c.h"
 #include "codec/record.h"
 #include "tests/sim/sim_queue.h"

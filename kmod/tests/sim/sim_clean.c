@@ -5,6 +5,7 @@
  * of each key, and no key that was deleted.
  */
 
+#include "broker/partition_read.h"
 #include "broker/replica_clean.h"
 #include "codec/crc32c.h"
 #include "tests/sim/sim.h"

@@ -3,6 +3,7 @@
  * The producers of a simulated cluster; see sim.h. Some send each record once; one for each
  * partition is idempotent, and retries until the record is acknowledged.
  */
+#include "broker/partition_write.h"
 #include "codec/crc32c.h"
 #include "codec/record.h"
 #include "tests/sim/sim_queue.h"

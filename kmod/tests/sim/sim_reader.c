@@ -7,6 +7,7 @@
 #include <linux/mm.h>
 #include <linux/uio.h>
 
+#include "broker/partition_read.h"
 #include "broker/partition_txn.h"
 #include "tests/sim/sim_txn.h"
 

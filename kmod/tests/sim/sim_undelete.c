@@ -4,6 +4,7 @@
  * brokers forward their batches meanwhile; see sim.h. The streams are real. The simulation carries
  * their batches, one at a time to each leader, as the fetcher and forward_local.c do.
  */
+#include "broker/partition_write.h"
 #include "remote/forward_internal.h"
 #include "tests/sim/sim_txn.h"
 
