@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Topics as objects: names, references, the table, their partitions. Creating,
- * altering and deleting them is in ops/topic_ops.c.
+ * altering and deleting them is in ops/topic_*.c.
  */
 #include <linux/slab.h>
 #include <linux/string.h>

@@ -7,7 +7,9 @@
 #include "base/clock.h"
 #include "control/config_set.h"
 #include "netlink/nl.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_alter.h"
+#include "ops/topic_create.h"
+#include "ops/topic_delete.h"
 
 static_assert((int)KBR_TOPIC_CREATING == (int)KBROKER_TOPIC_STATE_CREATING);
 static_assert((int)KBR_TOPIC_ACTIVE == (int)KBROKER_TOPIC_STATE_ACTIVE);

@@ -9,7 +9,7 @@
 #include "groups/group_txn.h"
 #include "ops/broker_ops.h"
 #include "ops/losses.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_create.h"
 #include "remote/forward.h"
 #include "remote/read.h"
 #include "share/drain.h"

@@ -13,6 +13,7 @@
 #include "broker/trash_record.h"
 #include "control/op.h"
 #include "groups/group_expiry.h"
+#include "ops/topic_create.h"
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"
 #include "txn/txn.h"

@@ -14,6 +14,9 @@
 #include "broker/partition_write.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
+#include "ops/topic_alter.h"
+#include "ops/topic_create.h"
+#include "ops/topic_delete.h"
 #include "storage/checkpoint.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
@@ -26,7 +29,6 @@
 #include "ops/broker_ops.h"
 #include "ops/cluster_join.h"
 #include "ops/replica_ops.h"
-#include "ops/topic_ops.h"
 #include "ops/undelete.h"
 #include "txn/txn.h"
 

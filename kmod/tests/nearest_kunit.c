@@ -12,7 +12,7 @@
 #include "broker/replica_isr.h"
 #include "control/config_set.h"
 #include "ops/cluster_join.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_create.h"
 #include "tests/lib/server_test.h"
 
 static const u8 kbr_near_topic_id[16] = "a topic's own id";

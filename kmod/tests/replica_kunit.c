@@ -19,12 +19,12 @@
 #include "broker/replica_isr.h"
 #include "broker/replica_proof.h"
 #include "broker/replica_resign.h"
+#include "ops/topic_delete.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "codec/txn_marker.h"
 #include "control/config_set.h"
 #include "control/fetcher_ops.h"
-#include "ops/topic_ops.h"
 #include "storage/log_internal.h"
 
 struct kbr_rep_test {

@@ -14,11 +14,11 @@
 #include "broker/replica_resign.h"
 #include "broker/trash.h"
 #include "ops/delete_records.h"
+#include "ops/topic_create.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "ops/cluster_join.h"
 #include "ops/replica_ops.h"
-#include "ops/topic_ops.h"
 
 static const u8 kbr_loss_topic_id[16] = { 't' };
 

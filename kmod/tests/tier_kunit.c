@@ -15,7 +15,6 @@
 #include "broker/partition_read.h"
 #include "broker/tier_file.h"
 #include "control/config_set.h"
-#include "ops/topic_ops.h"
 #include "ops/undelete.h"
 #include "ops/upkeep.h"
 #include "tests/lib/broker_test.h"

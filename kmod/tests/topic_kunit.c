@@ -11,11 +11,11 @@
 #include "broker/devnode.h"
 #include "broker/handle.h"
 #include "broker/mode.h"
+#include "ops/topic_create.h"
 #include "tests/lib/broker_test.h"
 #include "control/config_set.h"
 #include "control/op.h"
 #include "ops/handle_view.h"
-#include "ops/topic_ops.h"
 
 static const struct kbr_name_case {
 	const char *name;

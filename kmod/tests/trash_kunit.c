@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "broker/partition_life.h"
 #include "broker/trash.h"
+#include "ops/topic_delete.h"
 #include "tests/lib/broker_test.h"
 #include "control/config_set.h"
-#include "ops/topic_ops.h"
 #include "ops/undelete.h"
 
 /* How many deleted topics and replicas there are; @kept: the last one */

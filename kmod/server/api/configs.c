@@ -20,6 +20,7 @@
 #include "ops/broker_ops.h"
 #include "ops/entry_ops.h"
 #include "ops/group_config_ops.h"
+#include "ops/topic_alter.h"
 #include "ops/topic_ops.h"
 #include "server/admin.h"
 

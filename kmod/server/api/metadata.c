@@ -18,7 +18,7 @@
 #include "broker/mode.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_create.h"
 #include "server/admin.h"
 
 /* How long a request waits for auto-created topics before the client is told to retry, ms */

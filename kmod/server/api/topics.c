@@ -16,7 +16,9 @@
 #include "control/config_set.h"
 #include "control/op.h"
 #include "ops/delete_records.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_alter.h"
+#include "ops/topic_create.h"
+#include "ops/topic_delete.h"
 #include "server/admin.h"
 
 /* First version of DeleteTopics that takes ids of topics */

@@ -8,6 +8,9 @@
 #include "broker/partition_txn.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/partition_write.h"
+#include "ops/topic_alter.h"
+#include "ops/topic_create.h"
+#include "ops/topic_delete.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
@@ -15,7 +18,6 @@
 #include "control/op.h"
 #include "ops/broker_ops.h"
 #include "ops/delete_records.h"
-#include "ops/topic_ops.h"
 
 #define KBR_TEST_BUF	4096
 

@@ -9,7 +9,9 @@
 #include "control/config_set.h"
 #include "metadata/producer_id.h"
 #include "ops/cluster_join.h"
-#include "ops/topic_ops.h"
+#include "ops/topic_alter.h"
+#include "ops/topic_create.h"
+#include "ops/topic_delete.h"
 #include "storage/log_internal.h"
 #include "tests/sim/sim_txn.h"
 
