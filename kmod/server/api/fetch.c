@@ -8,7 +8,7 @@
  * the partitions that are "due"; see kbr_fetch_choose().
  *
  * With read_committed, a consumer gets the records below the last stable offset, and a list of the aborted transactions
- * among them, which it filters out itself.
+ * among them, which it filters out itself. fetch_follower.c has what only followers need.
  */
 #include <linux/ktime.h>
 #include <linux/mm.h>
@@ -26,11 +26,8 @@
 #include "broker/replica_defer.h"
 #include "broker/replica_isr.h"
 #include "broker/replica_proof.h"
-#include "broker/replica_throttle.h"
 #include "server/admin.h"
-#include "server/fetch_session.h"
-#include "server/server.h"
-#include "storage/producer.h"
+#include "server/api/fetch_follower.h"
 
 /* First version that identifies topics by id; our own brokers fetch with an older version */
 #define KBR_FETCH_BY_ID		13
@@ -45,110 +42,11 @@
 /* The records for a client's next Fetch are read ahead if they take at most 1/KBR_FETCH_AHEAD_SHARE of the RAM. */
 #define KBR_FETCH_AHEAD_SHARE	16
 
-/* A follower is late if records take this many ms to reach it: TCP's shortest timeout. */
-#define KBR_FETCH_LATE_MS	200
-
-/* Once a response has this many bytes of producer snapshots, further ones wait for the next. */
-#define KBR_FETCH_PRODUCERS_BYTES	(1U << 20)
-
 /* Special session epochs: open a new session, or fetch without one */
 #define KBR_SESSION_EPOCH_NEW	0
 #define KBR_SESSION_EPOCH_NONE	(-1)
 
-/**
- * struct kbr_fetch_state - the state of a Fetch request
- * @committed: read_committed
- * @replica: node.id that a follower claims, or -1 for a consumer
- * @replica_epoch: the follower's authenticated broker epoch
- * @refused: the client claims to be a follower, but has not authenticated as that broker
- * @owes: the client is over its fetch quota, and gets no records
- * @err: top-level error
- * @want_session: the client asks for a new session
- * @by_id: topics are named by their ids
- * @min_bytes: wait until the response has this many bytes
- * @max_bytes: limit for the records of the whole response
- * @deadline: end of the wait for @min_bytes (kbr_clock_mono_ns())
- * @throttled_ms: for a follower, ms until the replication throttle lets a held-back partition be served
- * @rack: the consumer's rack, if it may be redirected to a replica there; or NULL
- * @session: the session in use, or NULL
- * @own: partitions, if there is no session
- * @parts: the session's partitions, or @own
- * @entries: wait queue entries, one per partition
- * @reply_at: start of the response body in the reply
- */
-struct kbr_fetch_state {
-	bool committed;
-	bool refused;
-	bool owes;
-	bool want_session;
-	bool by_id;
-	s32 replica;
-	s64 replica_epoch;
-	int err;
-	s32 min_bytes;
-	s32 max_bytes;
-	ktime_t deadline;
-	s64 throttled_ms;
-	char *rack;
-	struct kbr_fetch_session *session;
-	struct kbr_fetch_parts own;
-	struct kbr_fetch_parts *parts;
-	struct kbr_waiter_entry *entries;
-	size_t reply_at;
-};
-
-/**
- * struct kbr_fetch_answer - state while a Fetch response is written
- * @all: include unchanged partitions, too
- * @topics: topics written so far
- * @partitions: partitions written for the last topic
- * @session_at: where the session's id is in the reply
- * @topics_at: where the number of topics is in the reply
- * @partitions_at: position in the reply of the last topic's partition count
- * @topic: name of the last topic
- * @aborted: aborted transactions of the current partition
- * @producers: a producer snapshot for the current partition, or NULL
- * @producers_len: its length; 0 if none is to be sent
- * @producers_sum: bytes of all such snapshots
- * @left: bytes of records that still fit
- * @have: bytes counted towards the request's min_bytes
- * @missed: the first partition that waits for remote records and is not late, else the last
- * @now: the response has something urgent, such as an error, and must be sent without waiting
- * @hints: the response names the current leader of a partition
- */
-struct kbr_fetch_answer {
-	bool all;
-	s32 topics;
-	s32 partitions;
-	size_t session_at;
-	size_t topics_at;
-	size_t partitions_at;
-	const char *topic;
-	struct kbr_aborted_list aborted;
-	void *producers;
-	size_t producers_len;
-	size_t producers_sum;
-	s64 left;
-	s64 have;
-	struct kbr_fetch_part *missed;
-	bool now;
-	bool hints;
-};
-
 /* ---- reading ---- */
-
-static bool kbr_fetch_is_replica(const struct kbr_request *req)
-{
-	const struct kbr_fetch_state *state = req->priv;
-
-	return state->replica >= 0;
-}
-
-/* Does the session watch the partitions for changes, so that a request need not check all of them? */
-static bool kbr_fetch_watches(const struct kbr_fetch_state *state)
-{
-	return state->session && state->session->replica == state->replica && !state->refused;
-}
 
 /* Does the request come from another broker, as a follower or on behalf of processes that read its /dev files? */
 static bool kbr_fetch_is_peer(const struct kbr_request *req)
@@ -187,89 +85,6 @@ static int kbr_fetch_find(struct kbr_request *req, struct kbr_fetch_part *fp)
 		return -ENOENT;
 	/* If the ids differ, the topic was recreated and one of the two brokers does not know yet. */
 	return fp->has_id ? kbr_topic_check_id(fp->topic, fp->id) : 0;
-}
-
-/* The follower has received the records. If it is in sync, their commit has waited for that. */
-static void kbr_fetch_note_arrival(struct kbr_fetch_part *fp, s32 follower, s64 now_ms)
-{
-	enum kbroker_replica_role role;
-	struct kbr_replica_state now;
-
-	if (unlikely(now_ms - fp->sent_ms >= KBR_FETCH_LATE_MS) &&
-	    kbr_replica_get(fp->part, &now, &role) && kbr_id_set_has(&now.isr, follower))
-		kbr_cluster_peer_late(fp->topic->broker, follower, fp->sent_ms, now_ms);
-	fp->sent_ms = 0;
-}
-
-/*
- * Report a follower's progress on @fp to the replication code. This runs once per request for each due partition; a
- * partition that the request does not list keeps the offsets of the previous request.
- */
-static void kbr_fetch_note(struct kbr_request *req, struct kbr_fetch_part *fp, s64 now_ms)
-{
-	const struct kbr_fetch_state *state = req->priv;
-	struct kbr_replica_diverging diverging;
-	struct kbr_replica_fetch fetch = {
-		.id = state->replica,
-		.broker_epoch = state->replica_epoch,
-		.leader_epoch = fp->leader_epoch,
-		.last_epoch = fp->last_epoch,
-		.offset = fp->offset,
-		.synced = fp->synced,
-		.start = fp->log_start,
-		.hw = fp->told.hw,
-		.cleaned = fp->cleaned,
-		.partition_epoch = fp->partition_epoch,
-	};
-	int ret = kbr_fetch_find(req, fp);
-
-	fp->diverges = false;
-	if (!ret)
-		ret = kbr_replica_fetched(fp->part, &fetch, now_ms, &diverging);
-	fp->noted = min(ret, 0);
-	if (ret)
-		fp->sent_ms = 0;
-	else if (fp->sent_ms && fp->offset != fp->sent_offset)
-		kbr_fetch_note_arrival(fp, state->replica, now_ms);
-	if (ret == 1) {
-		fp->diverges = true;
-		fp->diverging_epoch = diverging.epoch;
-		fp->diverging_end = diverging.end;
-	}
-}
-
-/* Is the follower catching up faster than the replication throttle allows? If so, mark @fp as throttled. */
-static bool kbr_fetch_throttle(struct kbr_fetch_state *state, struct kbr_fetch_part *fp)
-{
-	s64 ms = kbr_replica_throttle_ms(fp->part, state->replica, true);
-
-	if (likely(!ms))
-		return false;
-	fp->throttled = true;
-	state->throttled_ms = min(state->throttled_ms, ms);
-	return true;
-}
-
-/* Check that the follower's log was compared with this one, and that this broker still leads in its epoch. */
-static int kbr_fetch_check_replica(struct kbr_fetch_part *fp)
-{
-	return fp->noted ?: kbr_replica_check_leader(fp->part) ?:
-	       kbr_partition_check_epoch(fp->part, fp->leader_epoch);
-}
-
-/* Like kbr_partition_map(), for a follower: map up to the log end. */
-static int kbr_fetch_map_replica(struct kbr_request *req, struct kbr_fetch_part *fp, size_t max,
-				 struct kbr_log_slice *slice)
-{
-	/*
-	 * Lagging partitions catch up in turns (kbr_fetch_turn_plan()). This partition waits if it has no turn, or if
-	 * the turn's bytes are mostly used: the rest is not worth another file sync on the follower.
-	 */
-	fp->waits = fp->turn ? req->slices_bytes > max : !list_empty(&fp->behind);
-	fp->throttled = fp->waits;
-	if (fp->diverges || fp->waits || kbr_fetch_throttle(req->priv, fp))
-		return kbr_partition_get_bounds(fp->part, &fp->now);
-	return kbr_partition_map_replica(fp->part, &fp->pos, max, slice, &fp->now);
 }
 
 /*
@@ -421,32 +236,6 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 	answer->partitions = 0;
 }
 
-/* Read the history last, so that it covers the offsets. A follower asks again if it is left out. */
-static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fetch_part *fp)
-{
-	struct kbr_log *log = &fp->part->log;
-	s64 start = kbr_log_start(log), end = READ_ONCE(log->tier.end);
-	void *history = NULL;
-	size_t len = 0;
-	u32 sum;
-
-	smp_rmb();	/* pairs with the lock under which the history and the offsets change */
-	sum = READ_ONCE(log->tier.history_sum);
-	if (sum != fp->history && w->len < KBR_FETCH_PRODUCERS_BYTES &&
-	    kbr_partition_history(fp->part, &history, &len))
-		len = 0;
-	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64) + 2 * sizeof(s32) + len);
-	kbr_put_s64(w, start);
-	kbr_put_s64(w, end);
-	kbr_put_s64(w, READ_ONCE(log->tier.bytes));
-	kbr_put_s64(w, READ_ONCE(log->tier.floor) < 0 ? -1 : kbr_log_floor(log));
-	kbr_put_s32(w, kbr_log_epoch_before(log, start));
-	kbr_put_s32(w, sum);
-	if (len)
-		kbr_put_raw(w, history, len);
-	kvfree(history);
-}
-
 /* Write a partition's tagged fields: diverging epoch, current leader, compaction and tiers. */
 static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answer *answer,
 				  const struct kbr_fetch_part *fp, int ret)
@@ -547,44 +336,6 @@ static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kb
 	       fp->nearest >= 0 || READ_ONCE(fp->topic->condemned);
 }
 
-/* Is @fp for a follower with an empty log, which has not got the producers before its start? */
-static bool kbr_fetch_lacks_producers(const struct kbr_request *req,
-				      const struct kbr_fetch_part *fp)
-{
-	return kbr_fetch_is_replica(req) && (fp->last_epoch < 0 || fp->empty) && fp->offset > 0 &&
-	       !fp->diverges && !fp->throttled &&
-	       (fp->producers_at != fp->offset || fp->told.hw < 0);
-}
-
-/* Put those producers into @answer. Return false if @fp must wait for the next response. */
-static bool kbr_fetch_find_producers(struct kbr_fetch_answer *answer, struct kbr_fetch_part *fp)
-{
-	size_t len;
-
-	if (answer->producers_sum > KBR_FETCH_PRODUCERS_BYTES ||
-	    kbr_partition_producers(fp->part, &answer->producers, &len))
-		return false;
-	answer->producers_len = kbr_producer_keep_before(answer->producers, fp->offset);
-	answer->producers_sum += answer->producers_len;
-	answer->now |= answer->producers_len > 0;
-	fp->producers_at = fp->offset;
-	return true;
-}
-
-/*
- * Can a follower's new high watermark wait for records? If so, limit that wait. The first one after
- * an error, a refresh or an election cannot, nor can those of a broker that is stopping.
- */
-static bool kbr_fetch_defer_hw(struct kbr_fetch_state *state, const struct kbr_fetch_part *fp)
-{
-	if (!fp->defers || fp->throttled || state->replica < 0 || !kbr_fetch_watches(state) ||
-	    fp->now.hw <= fp->told.hw || fp->told.hw <= kbr_replica_epoch_start(fp->part) ||
-	    READ_ONCE(fp->topic->broker->stop_op))
-		return false;
-	state->deadline = min(state->deadline, ktime_add_ms(kbr_clock_mono_ns(), KBR_DEFER_HW_MS));
-	return true;
-}
-
 static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer *answer,
 			       struct kbr_fetch_part *fp)
 {
@@ -618,7 +369,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	/* A follower is ahead of the high watermark, and must be woken even if only the watermark advances. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
 	/* While a high watermark is deferred, any wake-up counts, such as that of a stop. */
-	deferred = !ret && kbr_fetch_defer_hw(state, fp);
+	deferred = !ret && fp->defers && kbr_fetch_defer_hw(state, fp);
 	if (deferred)
 		fp->watch = fp->told.hw;
 	/* Remote records are on their way. Any wake-up of the partition may bring them. */
@@ -737,27 +488,6 @@ static void kbr_fetch_discard(struct kbr_request *req)
 
 	kbr_request_drop_slices(req);
 	req->reply.len = state->reply_at;
-}
-
-/* Charge the records of a final response to the replication throttle, and note their departure. */
-static void kbr_fetch_charge(const struct kbr_request *req)
-{
-	const struct kbr_fetch_state *state = req->priv;
-	struct kbr_fetch_part *fp;
-	unsigned int slice = 0;
-	s64 now_ms;
-
-	if (!kbr_fetch_is_replica(req) || !req->slices_count)
-		return;
-	now_ms = kbr_clock_mono_ms();
-	list_for_each_entry(fp, &state->parts->due, due) {
-		if (!fp->served)
-			continue;
-		kbr_replica_throttle_take(fp->part, state->replica, true,
-					  req->slices[slice++].slice.len);
-		fp->sent_ms = fp->sent_ms ?: now_ms;
-		fp->sent_offset = fp->offset;
-	}
 }
 
 /*
@@ -1295,7 +1025,7 @@ static void kbr_fetch_note_all(struct kbr_request *req)
 		return;
 	now_ms = kbr_clock_mono_ms();
 	list_for_each_entry(fp, &state->parts->due, due) {
-		kbr_fetch_note(req, fp, now_ms);
+		kbr_fetch_note(req, fp, kbr_fetch_find(req, fp), now_ms);
 		cond_resched();
 	}
 }

@@ -6,7 +6,7 @@
  *
  * Real are a broker's logs, recovery, checkpoints, retention, roles, high watermarks and requests
  * to the controller. So are both ends of replication, which exchange their real bytes: the
- * follower's links/fetcher.c, link_part.c and fetch.c, and the leader's server/api/fetch.c and
+ * follower's links/fetcher.c, link_part.c and fetch.c, and the leader's server/api/fetch*.c and
  * fetch_session.c. In clusters with transactions (sim_txn.h) so are the coordinators and the
  * handlers of their requests.
  *
