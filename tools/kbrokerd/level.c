@@ -6,6 +6,7 @@
 
 #include "common/old_nodes.h"
 #include "daemon.h"
+#include "kbrokerd/health/retreat.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
 
@@ -34,6 +35,8 @@ u32 kbd_level_supported(const struct kbd_daemon *daemon)
 		return KBD_LEVEL;
 	if (kbd_kernel_look(daemon->kernel, &kernel))
 		return KBD_LEVEL_MIN;
+	if (kernel.level < KBD_LEVEL_MIN)
+		return 0;
 	return kernel.level < KBD_MODULE_LEVEL ? kernel.level : KBD_LEVEL;
 }
 
@@ -97,6 +100,15 @@ struct census {
 	bool majority;
 };
 
+/* A current daemon with an old module reports level 0, which no old daemon does. */
+static bool can_serve_old(struct kbd_daemon *daemon, const struct kbd_raft_member *member)
+{
+	const struct kbd_report *from = kbd_members_report(daemon, member->id);
+
+	return member->id != daemon->conf.self.id && member->role == KBD_RAFT_VOTER && member->up &&
+	       (!from || from->level);
+}
+
 /* A daemon of level 0 sends no reports, so its answers in Raft show that it runs. */
 static struct census take_census(struct kbd_daemon *daemon)
 {
@@ -112,7 +124,8 @@ static struct census take_census(struct kbd_daemon *daemon)
 			ready += votes;
 		} else if (member.id == daemon->conf.self.id || member.answers) {
 			list_add(census.old, member.id);
-			if (votes && member.up)
+			if (can_serve_old(daemon, &member) &&
+			    (census.successor < 0 || !kbd_retreat_is_sick(daemon, member.id)))
 				census.successor = member.id;
 		} else {
 			census.open |= member.silent_ms < DOWN_MS;
@@ -189,8 +202,7 @@ static void raise_or_hand_over(struct kbd_daemon *daemon, u64 now_ms)
 		kbd_raft_propose(daemon->raft, buf.data, buf.len, ~0ULL);
 		kbd_buf_free(&buf);
 	} else if (census.successor >= 0 && !daemon->level.raising &&
-		   now_ms - daemon->leads_ms >= SETTLE_MS &&
-		   kbd_level_supported(daemon) >= KBD_LEVEL_MIN) {
+		   now_ms - daemon->leads_ms >= SETTLE_MS) {
 		kbd_members_transfer(daemon, census.successor);
 	} else {
 		return;

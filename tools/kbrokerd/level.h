@@ -33,7 +33,7 @@ struct kbd_level {
 	char logged[KBD_LEVEL_TEXT_SIZE];
 };
 
-/** kbd_level_supported() - the highest level that this daemon and its module support */
+/** kbd_level_supported() - the highest level of this daemon and its module; 0 if that is too low */
 u32 kbd_level_supported(const struct kbd_daemon *daemon);
 /** kbd_level_upgrade() - handle KBD_UPGRADE: raise the level if all members support it */
 void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call);

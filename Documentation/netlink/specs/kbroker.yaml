@@ -2898,8 +2898,7 @@ attribute-sets:
         doc: |
           1 if the daemon has set controller to -1: it has reached none for two
           seconds, because its node is cut off or because most of the voting daemons
-          cannot reach each other. The daemon of version 0.1.0 does not set
-          controller. Not in events.
+          cannot reach each other. Not in events.
       -
         name: agreed-level
         type: u32

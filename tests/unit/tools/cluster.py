@@ -331,7 +331,7 @@ def levels():
     exchange("without a node that is ready", [refusal(EBUSY, "older: 2, 3")], ["cluster", "upgrade"], 1,
              "cannot upgrade the cluster: older: 2, 3")
     exchange("a controller of the first release", [refusal(EPROTO, "kind 14 is not known")], ["cluster", "upgrade"], 1,
-             "upgrade it first")
+             "the controller runs an older version")
     exchange("which says nothing of a level", [message(ANSWER, u32(A_ERROR, 0))], ["cluster", "status"],
              says="cluster level 0, which is too low for this version: if all nodes")
     low = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 9)),

@@ -192,7 +192,7 @@ static int read_jaas_file(const struct kb_server_file *file, const char *options
 	if (text)
 		return read_jaas(file, text, false, true);
 	/* The variable may be a client's, and without users nobody gets in. */
-	kb_warn_hint("make the file readable if it is meant for the broker",
+	kb_warn_hint("if the file is meant for the broker, it must be readable text in UTF-8",
 		     "cannot read the users in %s: %s", path, why);
 	return KB_OK;
 }

@@ -22,9 +22,7 @@
 #include "kernel/device.h"
 #include "kernel/objects.h"
 
-#define TOO_MANY_JOBS \
-	"the partition has as many jobs as share.partition.max.waiting allows " \
-	"(share.partition.max.record.locks before 'kbroker cluster upgrade')"
+#define TOO_MANY_JOBS	"the partition has as many jobs as share.partition.max.waiting allows"
 
 #define READ_BYTES	16384
 #define AGAIN_MS	20

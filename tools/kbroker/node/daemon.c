@@ -364,7 +364,7 @@ int kb_answer_refused(struct kb_answer *answer, const char *what)
 		!strncmp(text, KBD_TLS_CUT_OFF, strlen(KBD_TLS_CUT_OFF)) ? HINT_RENEW :
 		refused == ENOTCONN ? HINT_MAJORITY :
 		refused == EPROTO ?
-		"another node, which is the controller, runs an older version: upgrade it first" :
+		"the controller runs an older version: see 'kbroker cluster status'" :
 		NULL, "%s: %s", what, text);
 	kb_answer_free(answer);
 	return KB_REFUSED;
