@@ -77,6 +77,8 @@ static void ignore(struct settings *set, const struct kb_property *prop)
 
 	if (is_name || is_among(prop->name, overruled, ARRAY_SIZE(overruled)))
 		kb_text_add(&set->ignored, "%s", prop->name);
+	else if (strchr(prop->name, '.') && strpbrk(prop->name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+		kb_text_add(&set->ignored, "line %u (names are in lower case)", prop->line);
 	else
 		kb_text_add(&set->ignored, "line %u", prop->line);
 }

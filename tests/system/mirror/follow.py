@@ -96,6 +96,7 @@ def settings():
             ("security.protocol=ssl\nssl.cipher.suites=TLS_AES_256_GCM_SHA384, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", 0,
              "does not use TLS_AES_256_GCM_SHA384 of ssl.cipher.suites\n"),
             ("ssl.truststore.location=/run/trust.p12", 1, "encrypted with RC2"),
+            ("Security.Protocol=ssl", 0, "does not use line 1 (names are in lower case)"),
             ("security.protocol=tls", 1, ':1: Invalid value "tls"')):
         found = check(text.encode("utf-8-sig"))
         say(found[0] == status and words in found[1] and "sesame" not in found[1], f"client's settings: {words}", found[1])

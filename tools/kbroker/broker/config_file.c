@@ -299,6 +299,8 @@ void kb_file_ignore_as(struct kb_server_file *file, const struct kb_property *pr
 	memcpy(words + i, own, sizeof(own));
 	guess = strlen(name) < 64 ? kb_guess(name, words, ARRAY_SIZE(words)) : NULL;
 	why = guess ? kb_asprintf("kbroker has no such config (did you mean %s?)", guess) :
+	      strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") ?
+	      kb_strdup("kbroker has no such config; the names of configs are in lower case") :
 	      kb_strdup("kbroker has no such config");
 	kb_file_ignore(file, prop, why);
 	free(why);
