@@ -11,7 +11,7 @@ struct kbr_record;
 struct kbr_topic;
 struct work_struct;
 
-/* Bytes of obsolete records from which a coordinator rolls a new segment, or rewrites a partition of its topic */
+/* Bytes of obsolete records from which a coordinator rolls a new segment */
 #define KBR_COORD_DEAD_BYTES_MIN	(1u << 20)
 
 void kbr_coord_load_work(struct work_struct *work);

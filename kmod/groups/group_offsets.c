@@ -789,5 +789,3 @@ bool kbr_group_delete_again(struct kbr_group_wait *wait, s16 *code)
 		*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return fate;
 }
-
-/* ---- rewriting the log ---- */

@@ -146,8 +146,9 @@ static int kbr_cluster_check_change(const struct kbr_cluster_change *change,
 	if (change->has_controller && change->controller < -1)
 		return kbr_refuse(why, -EINVAL, KBROKER_A_CLUSTER_CONTROLLER,
 				  "the controller must be a node id, or -1 if it is unknown");
-	/* A daemon leaves the level out of a partial change only if it is below 2. */
-	if ((change->has_level || change->partial) && change->level < KBR_CLUSTER_LEVEL_MIN)
+	/* Only a daemon names the incarnation. It omits the level of an epoch if that is below 2. */
+	if ((change->has_level || (change->epoch >= 0 && change->has_incarnation)) &&
+	    change->level < KBR_CLUSTER_LEVEL_MIN)
 		return kbr_refuse(why, -EOPNOTSUPP, KBROKER_A_CLUSTER_AGREED_LEVEL,
 				  "the cluster is below level %d: %s", KBR_CLUSTER_LEVEL_MIN,
 				  "stop all nodes, install this version on each, and start them");

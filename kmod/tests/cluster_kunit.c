@@ -212,7 +212,10 @@ static void kbr_cluster_test_epoch(struct kunit *test)
 	KUNIT_EXPECT_NE(test, memcmp(again.incarnation, info.incarnation, 16), 0);
 	KUNIT_EXPECT_EQ(test, kbr_test_epoch(tb, 5), -ESTALE);
 	/* What was decided for the life before is not for this one, though it is not older. */
-	change = (struct kbr_cluster_change) { .epoch = 6, .has_incarnation = true };
+	change = (struct kbr_cluster_change) {
+		.epoch = 6, .has_incarnation = true,
+		.has_level = true, .level = KBR_CLUSTER_LEVEL,
+	};
 	memcpy(change.incarnation, info.incarnation, 16);
 	KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &change), -ESTALE);
 	memcpy(change.incarnation, again.incarnation, 16);
@@ -394,7 +397,7 @@ static void kbr_cluster_test_level(struct kunit *test)
 	static const struct kbr_cluster_change low[] = {
 		{ .epoch = 6, .has_level = true, .level = KBR_CLUSTER_LEVEL_MIN - 1 },
 		{ .epoch = 6, .has_level = true },
-		{ .epoch = 6, .partial = true },
+		{ .epoch = 6, .has_incarnation = true },
 	};
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
 	struct kbr_broker *broker;
