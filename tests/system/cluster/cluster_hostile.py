@@ -59,7 +59,7 @@ class Leader:
     def mac(self, label, said):
         return hmac.new(self.secret, label + said, hashlib.sha256).digest()
 
-    def accept(self, secret=None, number=HOSTILE, clock=b""):
+    def accept(self, secret=None, number=HOSTILE, behind=0):
         """The follower connects, and both prove what they are, as far as @secret and @number are right."""
         self.connection, _ = self.socket.accept()
         self.connection.settimeout(60)
@@ -73,7 +73,8 @@ class Leader:
         correlation, body = self.request(AUTHENTICATE)
         if not hmac.compare_digest(body[4:], self.mac(b"kbroker client", hello + mine)):
             raise ValueError("the follower's proof is wrong")
-        self.say(struct.pack(">ihhi", correlation, 0, -1, len(clock)) + clock + bytes(8))
+        clock, links = int((time.time() - behind) * 1000), 1
+        self.say(struct.pack(">ihhiqb", correlation, 0, -1, 9, clock, links) + bytes(8))
 
     def closed(self):
         """Does the follower close, soon?"""
@@ -196,8 +197,8 @@ def main(one, two, three):
     leader.close()
 
     file = os.path.join(one.dir, ".clock")
-    say(not os.path.exists(file), "a leader that tells no time, as the first release, raises no doubt about the clock")
-    leader.accept(clock=struct.pack(">q", int(time.time() - 8 * 86400) * 1000))
+    say(not os.path.exists(file), "a leader that tells the same time raises no doubt about the clock")
+    leader.accept(behind=8 * 86400)
     say(comes_true(lambda: os.path.exists(file)), "one whose clock is eight days behind does")
     leader.close()
     leader.socket.close()

@@ -98,11 +98,11 @@ def stalled(one, two):
     equal("D2: a signal ends a wait in close()", child.returncode, -9)
     os.write(fd, b"a\n")
     topic.lead((one,), 2)
-    fails("D4: no write follows records that the next leader may lack", errno.EREMOTE,
-          os.write, fd, b"b\n")
+    os.write(fd, b"b\n")
     topic.lead((one, two), 2)
-    fails("D3: close() says so, too", errno.EREMOTE, os.close, fd)
-    equal("D4: the new leader has none of them", lines_of(topic.node(two)), b"")
+    os.close(fd)
+    equal("D4: the next leader gets the records that it lacks, ahead of later ones",
+          lines_of(topic.node(two)), b"1\na\nb\n")
 
 
 def moved(one, two):
