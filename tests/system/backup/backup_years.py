@@ -193,7 +193,8 @@ def keys():
            os.path.basename(objects()[0]) == os.path.basename(objects(f"{PLACE}-plain")[0])), ([], False))
     equal("the next backup continues it", as_json("backup", PLACE, *key)["added_bytes"], 0)
     ends_with("the key can be hexadecimal, as Windows saves it", 0,
-              ("backup", "verify", PLACE, *key_file("windows", f" {secret.hex().upper()}\r\n", "utf-8-sig")))
+              ("backup", "verify", PLACE,
+               *key_file("windows", f" {secret.hex().upper()}\r\n", "utf-8-sig")))
     ends_with("but not in UTF-16", 1,
               ("backup", "verify", PLACE, *key_file("wide", secret.hex(), "utf-16")), "as UTF-8")
     ends_with("a password is no key", 1, ("backup", "verify", PLACE, *key_file("word", "correct horse")), "32 random bytes")

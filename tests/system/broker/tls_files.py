@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Certificates, keys and passwords in another order, format or encoding either work, or are refused with
-the name of the format. And the handshake grants no limit on records, which the kernel would not keep.
+the remedy. And the handshake grants no limit on records, which the kernel would not keep.
 """
 import os
 import socket
@@ -70,7 +70,8 @@ def orders():
                 **{name: save("wide", from_powershell(content(file).decode()))})
     works("a file with a byte order mark and CRLF",
           save("marked", from_powershell(content("leaf.key", "leaf.pem", "middle.pem").decode(), "utf-8")), "marked")
-    refused("the key as the certificate", ["no certificate in PEM form", "server.key"], "server.key", "server.pem")
+    refused("the key as the certificate", ["no certificate in PEM form", "server.key"],
+            "server.key", "server.pem")
     refused("a certificate without its key", ["no private key in PEM form"],
             key=save("lonely", content("server.pem")))
 

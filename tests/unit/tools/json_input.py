@@ -80,7 +80,8 @@ for line, pattern in (
 for data, pattern in ((b'[{"payload": ""},\n', "line 2: .*before its array"), (b'\n{"payload":\n', "line 2: .*within the object"),
                       (b'{\n"payload": "",\n"key" 1}', "line 3: .*not valid"), (b"\x1f\x8b\x08", "line 1: .*compressed"),
                       (TEXT.encode("utf-16")[:-1], "line 4: .*UTF-16"),
-                      ('{"payload": "\ud83da"}'.encode("utf-16", "surrogatepass"), "line 1: .*UTF-16"),
+                      ('{"payload": "\ud83da"}'.encode("utf-16", "surrogatepass"),
+                       "line 1: .*UTF-16"),
                       (TEXT.encode("utf-16-le"), "line 1: .*byte order mark"),
                       (TEXT.encode("utf-16-be"), "line 1: .*byte order mark")):
     if not re.match(pattern, read(data, 2)[2]):
