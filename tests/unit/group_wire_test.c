@@ -130,29 +130,26 @@ static void test_groups(void)
 	kbr_wire_writer_free(&w);
 }
 
-/* A broker of level 6 reads an entry with 21 figures, and nothing behind them. */
+/* The flags carry a mark, without which 0.7.0 would read only some of the figures. */
 static void test_figures(void)
 {
 	struct kbr_group_queue_view_entry queue = { .group = str("g"), .topic = str("t"), .flags = 3 }, got;
 	struct kbr_wire_writer w;
 	struct kbr_wire_reader r;
-	int extended;
 
 	KBR_FIGURE(&queue, LOG_ERROR) = 5;
 	KBR_FIGURE(&queue, BUSY_OFFSET) = 7;
-	for (extended = 0; extended < 2; extended++) {
-		queue.extended = extended;
-		kbr_wire_writer_init(&w, 1 << 20, false);
-		kbr_group_put_queue(&w, &queue);
-		expect_eq(w.len, 23 + 8 * (extended ? KBR_FIGURES : 21));
-		kbr_wire_reader_init(&r, w.buf, w.len, false);
-		kbr_group_get_queue(&r, &got);
-		expect(!r.bad && !kbr_wire_reader_left(&r) && got.extended == extended);
-		expect_eq(got.flags, 3);
-		expect_eq(KBR_FIGURE(&got, LOG_ERROR), 5);
-		expect_eq(KBR_FIGURE(&got, BUSY_OFFSET), extended ? 7 : -1);
-		kbr_wire_writer_free(&w);
-	}
+	kbr_wire_writer_init(&w, 1 << 20, false);
+	kbr_group_put_queue(&w, &queue);
+	expect_eq(w.len, 23 + 8 * KBR_FIGURES);
+	expect_eq(((const u8 *)w.buf)[10], 0x83);
+	kbr_wire_reader_init(&r, w.buf, w.len, false);
+	kbr_group_get_queue(&r, &got);
+	expect(!r.bad && !kbr_wire_reader_left(&r));
+	expect_eq(got.flags, 3);
+	expect_eq(KBR_FIGURE(&got, LOG_ERROR), 5);
+	expect_eq(KBR_FIGURE(&got, BUSY_OFFSET), 7);
+	kbr_wire_writer_free(&w);
 }
 
 static void test_members(void)
@@ -281,7 +278,7 @@ static void test_places(void)
 const struct tap_case group_wire_cases[] = {
 	{ "group wire: pages of groups", test_groups },
 	{ "group wire: pages of members", test_members },
-	{ "group wire: the figures of queues at both levels", test_figures },
+	{ "group wire: the figures of queues", test_figures },
 	{ "group wire: pages of offsets", test_offsets },
 	{ "group wire: pages that are cut, or of another kind", test_cut },
 	{ "group wire: places in views of groups", test_places },

@@ -208,11 +208,13 @@ static void save_fetched(const char *top, int number, const u8 *records, size_t 
 		kbr_put_tags(&w);
 	}
 	if (tiered) {
-		kbr_put_tag(&w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
+		kbr_put_tag(&w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64) + 2 * sizeof(s32));
 		kbr_put_s64(&w, 4);	/* local start */
 		kbr_put_s64(&w, 8);	/* remote end */
 		kbr_put_s64(&w, 800);	/* remote bytes */
 		kbr_put_s64(&w, 2);	/* log start */
+		kbr_put_s32(&w, 1);	/* epoch before the local start */
+		kbr_put_s32(&w, 0);	/* checksum of an empty history */
 	}
 	kbr_put_tags(&w);
 	kbr_put_tags(&w);

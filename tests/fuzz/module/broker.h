@@ -73,12 +73,8 @@ static inline int kbr_group_config_set_entry(struct kbr_broker *broker, char *na
 }
 
 /* broker/cluster.h */
-#define KBR_CLUSTER_ENTRIES			3
 #define KBR_CLUSTER_MAC_SIZE			32
 #define kbr_cluster_is_member(broker)		false
-#define kbr_cluster_is_waiting(broker)		false
-#define kbr_cluster_check_informed(broker, why)	0
-#define kbr_cluster_level(broker)		0
 #define kbr_cluster_prove(...)			(-EINVAL)
 
 #endif /* _KBR_FUZZ_BROKER_H */

@@ -14,7 +14,7 @@ from config_client import (ALL_BROKERS, APPEND, BROKER, DEFAULT, DELETE, DYNAMIC
                            METRICS, OF_TOPIC, SET, STATIC, SUBTRACT, TOPIC, Configs)
 from device_lib import DIR, batches_in, kbroker, lines_of, run, topic
 from group_client import CONSUMER_HEARTBEAT, compact, compact_array, compact_string
-from nlclient import K, Client, config, u32
+from nlclient import K, Client, config
 from tap import equal, say
 from waits import comes_true, wait_for
 

@@ -7,7 +7,6 @@ import time
 
 from config_client import APPEND, DEFAULT, DELETE, GROUP, INVALID_CONFIG, INVALID_REQUEST, SET, STATIC, Configs
 from device_lib import DIR, batch, kbroker, run, topic
-from nlclient import K, Client, attr, s64, u32
 from queue_lib import Worker, put
 from tap import equal, say
 

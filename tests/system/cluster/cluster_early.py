@@ -13,7 +13,7 @@ from cluster_nodes import CLUSTER, METADATA, PORT, run, upgrade, whole
 from device_lib import Thread
 from listener_client import Connection, array, string
 from network import in_namespace
-from nlclient import K, attr, u16, u32
+from nlclient import K
 from tap import equal, say
 from waits import wait_for
 

@@ -11,7 +11,6 @@ import os
 from cluster_lib import join, run
 from device_lib import (BATCH, Thread, batch, fails, last_write, lines_of, open_, position,
                         txn_begin, txn_commit)
-from nlclient import K, u32
 from round_lib import Command, write_round
 from tap import equal, say
 from waits import wait_for

@@ -9,10 +9,9 @@ import os
 import time
 
 from cluster_lib import join, run
-from device_lib import BATCH, Thread, batch, lines_of, open_, position, set_acks
+from device_lib import BATCH, batch, lines_of, open_, set_acks
 from round_lib import Command, write_round
 from tap import diag, equal, say
-from waits import wait_for
 
 UUID = bytes(range(16))
 A = batch([b"a"])
