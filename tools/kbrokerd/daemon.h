@@ -118,7 +118,7 @@ struct kbd_report {
  * @promoted_ms: earliest time of the next role change
  * @level: the progress of a raise of the cluster's level
  * @n_reports: number of @reports
- * @reports: what the daemons have reported to this controller
+ * @reports: the daemons' reports to this controller
  * @reported_to: the controller to which this daemon last reported
  * @reported_ms: time of that report
  * @reported_probe: id of the broker probe in that report

@@ -88,7 +88,7 @@ void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call)
 
 /**
  * struct census - the members of a cluster whose level is too low, as its controller sees them
- * @old: those that run, and do not support KBD_LEVEL_MIN
+ * @old: the running members that do not support KBD_LEVEL_MIN
  * @open: a member may turn out to be old, because the controller has not heard from it yet
  * @successor: one of these that can be the controller, or -1
  * @majority: most voters support that level

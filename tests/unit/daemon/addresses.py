@@ -14,7 +14,7 @@ import socket
 import subprocess
 import sys
 
-from cluster import KIND_UPGRADE, TOP, Daemon, ask, ask_to_join, join_request, message
+from cluster import KIND_UPGRADE, TOP, Daemon, ask, ask_to_join, message
 from tap import plan, results, say, skip_all
 from waits import comes_true
 

@@ -204,7 +204,7 @@ static void print_daemons(const struct kbd_message *msg, const struct kb_health 
 	kb_table_print(tab);
 }
 
-/* What to do about a level that is too low for this version, or NULL */
+/* The remedy for a level that is too low for this version, or NULL */
 static const char *level_remedy(const struct kbd_message *msg)
 {
 	bool rises = !strcmp(kbd_text(&msg->attr[KBD_A_MESSAGE]), KBD_LEVEL_RISES);
