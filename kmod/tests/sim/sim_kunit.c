@@ -701,7 +701,7 @@ static const char *sim_find(struct kunit *test, enum sim_bug bug, u64 first)
 
 static void sim_test_unsynced(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNSYNCED, 147);
+	sim_find(test, SIM_BUG_UNSYNCED, 446);
 }
 
 static void sim_test_truncate(struct kunit *test)
@@ -711,7 +711,7 @@ static void sim_test_truncate(struct kunit *test)
 
 static void sim_test_stale_epoch(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_STALE_EPOCH, 56);
+	sim_find(test, SIM_BUG_STALE_EPOCH, 72);
 }
 
 static void sim_test_isr_alone(struct kunit *test)
@@ -731,7 +731,7 @@ static void sim_test_readded(struct kunit *test)
 
 static void sim_test_config(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CONFIG, 23);
+	sim_find(test, SIM_BUG_CONFIG, 41);
 }
 
 static void sim_test_clock(struct kunit *test)
@@ -746,7 +746,7 @@ static void sim_test_aborted(struct kunit *test)
 
 static void sim_test_unflushed(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNFLUSHED, 24);
+	sim_find(test, SIM_BUG_UNFLUSHED, 41);
 }
 
 static void sim_test_deleted(struct kunit *test)
@@ -761,17 +761,17 @@ static void sim_test_full(struct kunit *test)
 
 static void sim_test_copy(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_COPY, 24);
+	sim_find(test, SIM_BUG_COPY, 28);
 }
 
 static void sim_test_uncompared(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNCOMPARED, 11);
+	sim_find(test, SIM_BUG_UNCOMPARED, 13);
 }
 
 static void sim_test_lone_log(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_LONE_LOG, 3);
+	sim_find(test, SIM_BUG_LONE_LOG, 9);
 }
 
 static void sim_test_old_keys(struct kunit *test)
@@ -781,32 +781,32 @@ static void sim_test_old_keys(struct kunit *test)
 
 static void sim_test_tombstones(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_TOMBSTONES, 3);
+	sim_find(test, SIM_BUG_TOMBSTONES, 6);
 }
 
 static void sim_test_unheard(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNHEARD, 16);
+	sim_find(test, SIM_BUG_UNHEARD, 35);
 }
 
 static void sim_test_undecided(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNDECIDED, 131);
+	sim_find(test, SIM_BUG_UNDECIDED, 161);
 }
 
 static void sim_test_unmarked(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNMARKED, 71);
+	sim_find(test, SIM_BUG_UNMARKED, 104);
 }
 
 static void sim_test_unverified(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNVERIFIED, 11);
+	sim_find(test, SIM_BUG_UNVERIFIED, 13);
 }
 
 static void sim_test_unloaded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNLOADED, 93);
+	sim_find(test, SIM_BUG_UNLOADED, 95);
 }
 
 static void sim_test_aborts(struct kunit *test)
@@ -816,12 +816,12 @@ static void sim_test_aborts(struct kunit *test)
 
 static void sim_test_producer(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_PRODUCER, 3);
+	sim_find(test, SIM_BUG_PRODUCER, 4);
 }
 
 static void sim_test_unowed(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNOWED, 7);
+	sim_find(test, SIM_BUG_UNOWED, 9);
 }
 
 static void sim_test_queues(struct kunit *test)
