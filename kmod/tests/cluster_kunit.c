@@ -394,7 +394,7 @@ static void kbr_request_test_second(struct kunit *test)
 /* A level that is too low changes nothing, and the one in meta.properties does not count. */
 static void kbr_cluster_test_level(struct kunit *test)
 {
-	static const struct kbr_cluster_change low[] = {
+	static struct kbr_cluster_change low[] = {
 		{ .epoch = 6, .has_level = true, .level = KBR_CLUSTER_LEVEL_MIN - 1 },
 		{ .epoch = 6, .has_level = true },
 		{ .epoch = 6, .has_incarnation = true },
@@ -415,6 +415,7 @@ static void kbr_cluster_test_level(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	broker = kbr_test_get(tb);
 	for (i = 0; i < ARRAY_SIZE(low); i++) {
+		memcpy(low[i].incarnation, broker->incarnation, sizeof(broker->incarnation));
 		KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &low[i]), -EOPNOTSUPP);
 		KUNIT_EXPECT_NOT_NULL(test, strstr(tb->why.text, "below level 10"));
 	}
