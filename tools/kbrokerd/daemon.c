@@ -117,9 +117,7 @@ static int raft_apply_entry(void *arg, u64 index, const void *entry, size_t len,
 	struct kbd_daemon *daemon = arg;
 	int err = kbd_controller_apply(daemon->ctl, index, entry, len, token, now(daemon));
 
-	if (err)
-		stop(daemon, 1);
-	else
+	if (!err)
 		kbd_generations_applied(daemon->generations, entry, len);
 	return err;
 }

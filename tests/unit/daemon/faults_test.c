@@ -30,7 +30,7 @@ static struct raft_io real, *io;
 static raft_io_recv_cb receive;
 static struct raft_message sent;
 static struct kbd_raft *raft;
-static bool leads, applied;
+static bool leads, applied, is_too_new;
 static uv_loop_t loop;
 static char directory[256];
 static bool promises;
@@ -105,7 +105,7 @@ static int apply(void *arg, u64 index, const void *entry, size_t len, u64 token)
 	(void)len;
 	(void)token;
 	applied = true;
-	return 0;
+	return is_too_new ? -EPROTO : 0;
 }
 
 static void lead(void *arg, bool now)
@@ -161,6 +161,13 @@ static void entry_fails(void)
 	await_lead();
 	disk = FAILS_AT_ONCE;
 	kbd_raft_propose(raft, "entry", 5, 1);
+}
+
+static void entry_is_too_new(void)
+{
+	await_lead();
+	is_too_new = true;
+	store_entry();
 }
 
 static void barrier_fails(void)
@@ -339,6 +346,7 @@ static const struct {
 	{ "or fails later", entry_fails_later, GAVE_UP },
 	{ "or a write to a segment fails", write_fails, GAVE_UP },
 	{ "or a segment cannot be cut", cut_fails, GAVE_UP },
+	{ "or an entry cannot be applied", entry_is_too_new, GAVE_UP },
 	{ "the first daemon needs no new file for its next term", founder_has_files, 0 },
 	{ "the only voter leads in a new term", new_term, 0 },
 	{ "a change of the members that is refused is forgotten", change_refused, 0 },

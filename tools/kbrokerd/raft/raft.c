@@ -197,21 +197,33 @@ static u64 token_of(const struct kbd_raft *log, u64 index)
 	return waiting && waiting->request.index == index ? waiting->token : 0;
 }
 
+/* Exit at once. The files on the disk stay consistent, as after a crash. */
+static __attribute__((__noreturn__)) void give_up(struct kbd_raft *log, int rv, const char *details)
+{
+	char text[512];
+
+	snprintf(text, sizeof(text), "the cluster's log has failed, and the daemon stops: %s (%s)",
+		 raft_strerror(rv), details);
+	log->ops->log(log->arg, text);
+	if (log->ops->failed)
+		log->ops->failed(log->arg);
+	_exit(1);
+}
+
+/* After an error of this function, libraft would free the entries twice. */
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {
 	struct kbd_raft *log = fsm->data;
-	u64 index = raft_last_applied(&log->raft) + 1, len;
+	u64 index = raft_last_applied(&log->raft) + 1, len = 0;
 
 	*result = NULL;
-	if (buf->len < sizeof(len))
-		return RAFT_MALFORMED;
-	memcpy(&len, buf->base, sizeof(len));
+	if (buf->len >= sizeof(len))
+		memcpy(&len, buf->base, sizeof(len));
 	len = le64toh(len);
-	if (len > buf->len - sizeof(len))
-		return RAFT_MALFORMED;
-	if (log->ops->apply(log->arg, index, (const char *)buf->base + sizeof(len), len,
+	if (buf->len < sizeof(len) || len > buf->len - sizeof(len) ||
+	    log->ops->apply(log->arg, index, (const char *)buf->base + sizeof(len), len,
 			    token_of(log, index)))
-		return RAFT_MALFORMED;
+		give_up(log, RAFT_MALFORMED, "an entry cannot be applied");
 	log->untold = true;
 	return 0;
 }
@@ -241,19 +253,6 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 }
 
 /* ---- errors of disk and network ---- */
-
-/* Exit at once. The files on the disk stay consistent, as after a crash. */
-static __attribute__((__noreturn__)) void give_up(struct kbd_raft *log, int rv, const char *details)
-{
-	char text[512];
-
-	snprintf(text, sizeof(text), "the cluster's log has failed, and the daemon stops: %s (%s)",
-		 raft_strerror(rv), details);
-	log->ops->log(log->arg, text);
-	if (log->ops->failed)
-		log->ops->failed(log->arg);
-	_exit(1);
-}
 
 /*
  * Exit on an I/O error. libraft waits for space for a new segment or a snapshot, but cannot survive other errors: it

@@ -45,7 +45,7 @@ static inline s32 kbd_raft_node(u64 id)
  * struct kbd_raft_ops - functions that the log calls
  * @apply: apply a committed entry. @index increases; @token is the one that it was
  *	proposed with, or 0 if another daemon proposed it. Returns 0; after another
- *	result no more entries are applied, and the daemon must end
+ *	result the process exits
  * @snapshot: encode the present state; the log frees it
  * @restore: replace the state with that of a snapshot; returns 0 or a negative errno, which is
  *	-EBADMSG if the snapshot is damaged
