@@ -138,10 +138,10 @@ static int operate(int argc, char **argv, char *buf)
 			     kb_store_error() : "ok");
 		return KB_OK;
 	}
-	if (argc != 3)
-		return KB_USAGE;
 	if (!strcmp(argv[0], "checked"))
 		return put_checked(argv[1], buf);
+	if (argc != 3)
+		return KB_USAGE;
 	rounds = atoi(argv[2]);
 	if (!strcmp(argv[0], "threads"))
 		return run_threads(atoi(argv[1]));

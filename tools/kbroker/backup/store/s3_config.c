@@ -338,7 +338,7 @@ static int read_file(struct search *s, const char *path, bool own)
 			path);
 	merge(&s->values, &one, own);
 	if (len > 0)
-		explicit_bzero(text, (size_t)(len + len / 2));
+		explicit_bzero(text, (size_t)len);
 	free(text);
 	free(r.first);
 	return ret;
