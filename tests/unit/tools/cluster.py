@@ -326,8 +326,11 @@ def nodes():
 # --- levels --------------------------------------------------------------------
 
 def levels():
-    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 1)))
+    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)))
     exchange("raise the level", [done], ["cluster", "upgrade"], asked=[message(UPGRADE)])
+    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 9)))
+    exchange("a controller that knows only level 9", [done], ["cluster", "upgrade"], 1,
+             "stop all nodes")
     exchange("without a node that is ready", [refusal(EBUSY, "older: 2, 3")], ["cluster", "upgrade"], 1,
              "cannot upgrade the cluster: older: 2, 3")
     exchange("a controller of the first release", [refusal(EPROTO, "kind 14 is not known")], ["cluster", "upgrade"], 1,

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cluster/commands.h"
+#include "common/old_nodes.h"
 #include "kernel/objects.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
@@ -195,6 +196,7 @@ static int cmd_upgrade(int argc, char **argv)
 {
 	struct kbd_buf buf = { 0 };
 	struct kb_answer answer;
+	uint64_t level;
 	int ret;
 
 	(void)argc;
@@ -203,8 +205,14 @@ static int cmd_upgrade(int argc, char **argv)
 	ret = kb_daemon_ask(&buf, &answer, "cannot upgrade the cluster");
 	if (ret != KB_OK)
 		return ret;
-	kb_note("the cluster is at level %" PRIu64, (uint64_t)kbd_u64(&answer.msg.attr[KBD_A_EPOCH]));
+	level = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
 	kb_answer_free(&answer);
+	/* An older controller raises the level only as far as it can. */
+	if (level < KBD_LEVEL)
+		return kb_fail(EOPNOTSUPP, level < KBD_LEVEL_MIN ? KBD_FULL_STOP : NULL,
+			       "the cluster stays at level %" PRIu64 ": %s", level,
+			       "its controller has an older version");
+	kb_note("the cluster is at level %" PRIu64, level);
 	return KB_OK;
 }
 

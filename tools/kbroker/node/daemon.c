@@ -67,8 +67,8 @@ struct reading {
 
 static int take_line(void *arg, const struct kt_keyvalue *line)
 {
-	const struct reading *reading = arg;
 	static atomic_bool warned;
+	const struct reading *reading = arg;
 
 	if (line->flaw && !atomic_exchange(&warned, true))
 		kb_warn("%s:%u: the line %s", reading->path, line->number, line->flaw);

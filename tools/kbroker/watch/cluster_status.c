@@ -515,7 +515,8 @@ int kb_cluster_status(int argc, char **argv)
 		open_member(&attr, &member);
 		count->id[count->brokers++] = kbd_u32(&member.peer[KBROKER_A_PEER_ID]);
 	}
-	count->known = kb_replicas_each(take_replica, count);
+	/* A broker that is not registered knows no replicas. */
+	count->known = health.known && kb_replicas_each(take_replica, count);
 	has_outlook = health.known && !kb_outlook_try(&outlook);
 	kb_watch_judge_cluster(&watch, &health, &answer);
 	if (kb.json) {

@@ -1018,10 +1018,13 @@ static bool is_too_old(struct kbd_session *session)
 {
 	u32 level = MAX(kbd_controller_state(session->ctl)->level, KBD_LEVEL_MIN);
 	bool too_old = session->kernel.level < MIN(level, KBD_MODULE_LEVEL);
+	char text[KBD_WHY_SIZE];
 
-	if (too_old && !session->too_old)
-		session->ops->log(session->arg,
-				  "the module is too old for the cluster: run 'kbroker upgrade'");
+	if (too_old && !session->too_old) {
+		snprintf(text, sizeof(text),
+			 "the module is too old for the cluster: run 'kbroker upgrade'");
+		session->ops->log(session->arg, text);
+	}
 	session->too_old = too_old;
 	return too_old;
 }

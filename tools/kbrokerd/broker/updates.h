@@ -211,7 +211,6 @@ struct kbd_session {
 	struct asked asked[ASKED_MAX];
 };
 
-
 /** kbd_tell() - send the kernel an update and free it; 0, or -errno of kbd_session_ops.tell() */
 int kbd_tell(struct kbd_session *session, enum kbd_tell what, struct kbd_buf *buf);
 /*

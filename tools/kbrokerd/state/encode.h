@@ -349,7 +349,6 @@ enum kbd_finding_attr {
 
 #define KBD_FINDING_TEXT_MAX	511
 
-
 /**
  * struct kbd_buf - a message that is being written
  * @data: the message

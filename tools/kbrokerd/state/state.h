@@ -294,7 +294,6 @@ static inline bool kbd_state_is_usable(const struct kbd_state *state)
 	return state->level >= KBD_LEVEL_MIN;
 }
 
-
 /** kbd_topic_find() - find a topic by name; NULL if there is none */
 struct kbd_topic *kbd_topic_find(const struct kbd_state *state, const char *name);
 /** kbd_topic_by_id() - find a topic by UUID; NULL if there is none */
