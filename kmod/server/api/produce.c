@@ -119,6 +119,7 @@ struct kbr_produce_added {
  * @entry: wait queue entry
  * @pending: appended batches that wait for their commit (acks=all) or their sync (acks=1)
  * @pending_done: index of the first entry of @pending whose outcome is unknown
+ * @pending_ahead: no entry of @pending before this index still waits for its commit
  * @pending_synced: number of entries of @pending for which a sync was requested
  * @pending_count: entries of @pending in use
  * @pending_room: entries allocated for @pending
@@ -153,6 +154,7 @@ struct kbr_produce_state {
 	struct kbr_waiter_entry entry;
 	struct kbr_produce_pending *pending;
 	unsigned int pending_done;
+	unsigned int pending_ahead;
 	unsigned int pending_synced;
 	unsigned int pending_count;
 	unsigned int pending_room;
@@ -801,6 +803,22 @@ static int kbr_produce_fate(const struct kbr_produce_state *state,
 				    state->transactional_id.len >= 0);
 }
 
+/*
+ * Return the batch to wait for while @first has no outcome. All commits come before any proof,
+ * because a request cannot wait again after the shorter deadline of a proof has expired.
+ */
+static struct kbr_produce_pending *kbr_produce_awaited(struct kbr_produce_state *state,
+						       struct kbr_produce_pending *first)
+{
+	for (; state->pending_ahead < state->pending_count; state->pending_ahead++) {
+		struct kbr_produce_pending *pending = &state->pending[state->pending_ahead];
+
+		if (!pending->challenge && !kbr_produce_fate(state, pending))
+			return pending;
+	}
+	return first;
+}
+
 /* Wait for each pending batch in turn. Return: true when done, false if the request is parked. */
 static bool kbr_produce_settle(struct kbr_request *req)
 {
@@ -809,22 +827,26 @@ static bool kbr_produce_settle(struct kbr_request *req)
 
 	for (; state->pending_done < state->pending_count; state->pending_done++) {
 		struct kbr_produce_pending *pending = &state->pending[state->pending_done];
-		ktime_t deadline = pending->challenge ?
-				   min(state->deadline, state->proof_deadline) : state->deadline;
-		int fate = kbr_produce_fate(state, pending);
-		s64 last = pending->last_offset;
+		int fate;
 
-		if (!fate && ktime_before(now, deadline)) {
+		while (!(fate = kbr_produce_fate(state, pending))) {
+			struct kbr_produce_pending *next = kbr_produce_awaited(state, pending);
+			ktime_t deadline = state->deadline;
+			s64 last = next->last_offset;
+
+			if (next->challenge)
+				deadline = min(deadline, state->proof_deadline);
+			if (!ktime_before(now, deadline))
+				break;
 			kbr_produce_park(req, deadline);
-			if (pending->challenge)
-				kbr_waiter_add_head(&req->waiter, &pending->part->wait);
+			if (next->challenge)
+				kbr_waiter_add_head(&req->waiter, &next->part->wait);
 			else if (state->acks == KBR_ACKS_LEADER)
-				kbr_waiter_add_sync(&req->waiter, pending->part, last);
+				kbr_waiter_add_sync(&req->waiter, next->part, last);
 			else
-				kbr_waiter_add_partition(&req->waiter, pending->part, last);
+				kbr_waiter_add_partition(&req->waiter, next->part, last);
 			/* Check again, in case the commit happened before the waiter was added. */
-			fate = kbr_produce_fate(state, pending);
-			if (!fate)
+			if (!kbr_produce_fate(state, next))
 				return false;
 			kbr_waiter_drop(&req->waiter);
 		}
