@@ -357,8 +357,8 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		WRITE_ONCE(cluster->level, change->level);
 	else if (change->epoch >= 0 && !cluster->level)
 		WRITE_ONCE(cluster->level, KBR_CLUSTER_LEVEL_MIN);
-	if (change->restored)
-		WRITE_ONCE(cluster->restored, true);
+	if (change->epoch >= 0)
+		WRITE_ONCE(cluster->restored, change->restored);
 	if (change->has_lacks_topics)
 		/* pairs with the acquire in kbr_cluster_lacks_topics() */
 		smp_store_release(&cluster->lacks_topics, change->lacks_topics);

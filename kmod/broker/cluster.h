@@ -105,7 +105,7 @@ struct kbr_cluster_info {
  * @partial: the cluster's topics and partitions follow this @epoch
  * @has_tls: @tls is valid
  * @tls: KBROKER_CLUSTER_TLS_*
- * @restored: see kbr_cluster_is_restored(); false: not changed
+ * @restored: see kbr_cluster_is_restored(); valid with @epoch
  * @has_lacks_topics: @lacks_topics is valid
  * @lacks_topics: see kbr_cluster_lacks_topics()
  * @has_withdrawn: @withdrawn is valid
@@ -236,7 +236,7 @@ u32 kbr_cluster_level(const struct kbr_broker *broker);
  * Return: 0; -EOPNOTSUPP; -EAGAIN the broker does not know the level yet.
  */
 int kbr_cluster_check_level(const struct kbr_broker *broker, u32 level, struct kbr_refusal *why);
-/** kbr_cluster_is_restored() - has @broker started from an old copy of its directory? */
+/** kbr_cluster_is_restored() - is @broker still catching up from an old copy of its directory? */
 bool kbr_cluster_is_restored(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);

@@ -186,6 +186,23 @@ static void kbr_cluster_test_join(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* Only a change with a broker epoch says whether the broker is catching up from an old copy. */
+static void kbr_cluster_test_restored(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_cluster_change restored = { .epoch = 5, .restored = true };
+	struct kbr_cluster_change unfenced = { .epoch = -1, .has_fenced = true };
+	struct kbr_broker *broker = kbr_test_get(tb);
+
+	KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &restored), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_set(tb, &unfenced), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_cluster_is_restored(broker));
+	KUNIT_EXPECT_EQ(test, kbr_test_epoch(tb, 5), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_cluster_is_restored(broker));
+	kbr_broker_put(broker);
+	kbr_test_exit(tb);
+}
+
 static void kbr_cluster_test_epoch(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
@@ -1343,6 +1360,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_cluster_test_join),
 	KUNIT_CASE(kbr_cluster_test_producer_ids),
 	KUNIT_CASE(kbr_cluster_test_epoch),
+	KUNIT_CASE(kbr_cluster_test_restored),
 	KUNIT_CASE(kbr_cluster_test_peers),
 	KUNIT_CASE(kbr_cluster_test_proof),
 	KUNIT_CASE(kbr_request_test_create),

@@ -65,6 +65,7 @@ static struct daemon {
 	u32 level;
 	bool lacks;
 	bool partial;
+	bool restored;
 	unsigned int replicas_while_partial;
 	bool topic;
 	s32 leader;
@@ -258,7 +259,10 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			expect(node.peer);
 			node.epoch = kbd_u64(&attr);
 			node.partial = false;
+			node.restored = false;
 		}
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_RESTORED)
+			node.restored = true;
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_PARTIAL)
 			node.partial = true;
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_CONTROLLER)
@@ -1342,6 +1346,23 @@ static void test_confirmed(void)
 	end();
 }
 
+static void test_restored(void)
+{
+	create_cluster(KBD_LEVEL);
+	node.kernel.outdated = true;
+	node.kernel.restored = true;
+	pass(500);
+	expect(node.restored);
+	/* The generation has risen, but the replicas are still behind. */
+	node.kernel.outdated = false;
+	pass(500);
+	expect(node.restored);
+	node.kernel.restored = false;
+	pass(500);
+	expect(!node.restored);
+	end();
+}
+
 const struct tap_case session_cases[] = {
 	{ "session: only fresh answers confirm that the kernel is up to date", test_confirmed },
 	{ "session: what a kernel asks is decided, told and answered", test_topics },
@@ -1355,6 +1376,7 @@ const struct tap_case session_cases[] = {
 	{ "session: configs of all brokers", test_defaults },
 	{ "session: no broker is registered below the lowest level", test_agreed_level },
 	{ "session: clients wait for the first whole state", test_partial },
+	{ "session: the kernel is told when an old copy has caught up", test_restored },
 	{ "session: entries reach the kernel, once", test_entries },
 	{ "session: an unknown config keeps nothing else away", test_odd },
 	{ "session: a kernel that refuses the same for long is read less often", test_refuses_on },

@@ -2998,8 +2998,9 @@ attribute-sets:
         name: restored
         type: flag
         doc: |
-          The broker has started from an old copy of its directory. Until it stops, it copies
-          a compacted log again if the leader has compacted records that the log lacks.
+          Only with broker-epoch: the broker has started from an old copy of its directory, and
+          its replicas have not all caught up. Until it gets a broker-epoch without this flag, it
+          copies a compacted log again if the leader has compacted records that the log lacks.
   -
     name: link
     doc: An encrypted connection to another broker that the broker requests from the daemon.

@@ -362,7 +362,8 @@ static void tell_all(struct kbd_session *session)
 	if (session->epoch < 0 || state->index < session->registered || !self ||
 	    self->epoch != session->epoch || state->recovering)
 		return;
-	if (session->told_epoch && session->told_index == state->index && !resend)
+	if (session->told_epoch && session->told_index == state->index && !resend &&
+	    session->told_restored == session->kernel.restored)
 		return;
 	if (session->ops->busy(session->arg))
 		return;
@@ -1038,7 +1039,9 @@ static bool is_obsolete(const struct kbd_session *session, const struct kbd_kern
 
 bool kbd_session_has_registered(const struct kbd_session *session, const struct kbd_kernel *kernel)
 {
-	return session->epoch >= 0 && !is_obsolete(session, kernel);
+	/* An earlier state may still have an old copy in the ISRs, as if it had caught up. */
+	return session->epoch >= 0 && !is_obsolete(session, kernel) &&
+	       kbd_controller_state(session->ctl)->index >= session->registered;
 }
 
 void kbd_session_tick(struct kbd_session *session, u64 now_ms)

@@ -103,7 +103,8 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 	int err;
 
 	if (session->told_epoch && session->told_fenced == fenced &&
-	    session->told_level == state->level && session->told_partial == partial)
+	    session->told_level == state->level && session->told_partial == partial &&
+	    session->told_restored == session->kernel.restored)
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u64(&buf, KBROKER_A_CLUSTER_BROKER_EPOCH, session->epoch);
@@ -111,7 +112,7 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 	kbd_put_u32(&buf, KBROKER_A_CLUSTER_AGREED_LEVEL, state->level);
 	if (partial)
 		kbd_put(&buf, KBROKER_A_CLUSTER_PARTIAL, "", 0);
-	if (session->demoted || session->kernel.restored)
+	if (session->kernel.restored)
 		kbd_put(&buf, KBROKER_A_CLUSTER_RESTORED, NULL, 0);
 	/* The kernel refuses the update if the broker has been restarted in the meantime. */
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
@@ -121,6 +122,7 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 		session->told_fenced = fenced;
 		session->told_level = state->level;
 		session->told_partial = partial;
+		session->told_restored = session->kernel.restored;
 	}
 	return err;
 }

@@ -110,6 +110,7 @@ struct found_report {
  * @told_index: Raft index of the state that the kernel was sent
  * @told_epoch: the kernel was sent @epoch
  * @told_partial: with the notice that topics and partitions follow
+ * @told_restored: with the notice that the broker is catching up from an old copy
  * @told_fenced: whether the kernel was told that the broker is fenced
  * @told_controller: the controller id last sent to the kernel; -1 for no controller; NOT_TOLD if not sent yet
  * @told_voters: the voters that were sent with @told_controller
@@ -172,6 +173,7 @@ struct kbd_session {
 	u64 told_index;
 	bool told_epoch;
 	bool told_partial;
+	bool told_restored;
 	int told_fenced;
 	s32 told_controller;
 	struct kbd_set told_voters;
