@@ -171,17 +171,6 @@ int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failur
 	return kbr_partition_fate(part, offset, failures, kbr_partition_hw(part));
 }
 
-int kbr_partition_durable(const struct kbr_partition *part, s64 offset, u32 failures)
-{
-	/*
-	 * Without followers the sync commits the record, and the writer's next read must find it.
-	 * A former leader may have to truncate any record that is not committed.
-	 */
-	if (!kbr_partition_has_followers(part) || kbr_partition_state(part) != KBR_PARTITION_LEADER)
-		return kbr_partition_acked(part, offset, failures);
-	return kbr_partition_fate(part, offset, failures, kbr_log_synced(&part->log));
-}
-
 static int kbr_partition_wait_result(long left, int fate)
 {
 	if (fate)

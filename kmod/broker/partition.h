@@ -152,7 +152,6 @@ struct kbr_produce_txn {
  * @takes_turn: for work items: return -EAGAIN if too many others are appending (kbr_partition.turnstile is full)
  * @defer_sync: the caller will call kbr_partition_request_sync(), so that its appends to several partitions share a
  *	sync
- * @durable: with @defer_sync, the writer waits for the leader's sync although @acks is 1
  * @lazy: nobody waits for the acks yet, so the sync may wait for further appends
  * @chained: fail with -EIO if the log may have lost an earlier append, whose @failures are given
  * @final: the append is for a device's last close(): it ignores signals and does not wait for room
@@ -185,7 +184,6 @@ struct kbr_produce {
 	bool nowait;
 	bool takes_turn;
 	bool defer_sync;
-	bool durable;
 	bool lazy;
 	bool chained;
 	bool final;
@@ -225,8 +223,6 @@ s64 kbr_partition_synced_hw(const struct kbr_partition *part);
  * leader (the records may still be committed); -ENODEV deleted or stopped.
  */
 int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failures);
-/** kbr_partition_durable() - like kbr_partition_acked(), but the leader's own sync is enough */
-int kbr_partition_durable(const struct kbr_partition *part, s64 offset, u32 failures);
 
 /**
  * kbr_partition_wait_acks() - wait until @offset is committed

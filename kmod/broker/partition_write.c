@@ -235,7 +235,7 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	/* Pairs with the release in kbr_partition_sync_failed(); before the append. */
 	p->failures = smp_load_acquire(&part->sync_failures);
 	/* Starting the write-back can wait for the disk, so only a writer that will wait for it anyway does that. */
-	append->syncs = !async && (p->acks == KBR_ACKS_ALL || p->durable) && !p->lazy &&
+	append->syncs = !async && p->acks == KBR_ACKS_ALL && !p->lazy &&
 			(!p->nowait || p->defer_sync);
 	err = kbr_log_append(&part->log, append, !p->final);
 	if (unlikely(err == -ENOSPC))

@@ -6,6 +6,18 @@
 #include "broker/partition.h"
 
 /**
+ * kbr_topic_acks() - the acks that apply to a client which asks for @acks; any context
+ *
+ * The next leader may lack a record that only this one has, so acks=1 needs flush.policy=async.
+ */
+static inline int kbr_topic_acks(const struct kbr_topic *topic, int acks)
+{
+	if (acks == KBR_ACKS_LEADER && !READ_ONCE(topic->config.flush_async))
+		return KBR_ACKS_ALL;
+	return acks;
+}
+
+/**
  * kbr_partition_produce() - validate and append; does not wait for acks
  *
  * Asks for a sync where @p->acks needs one (and lets the background do it

@@ -28,8 +28,6 @@ static bool kbr_waiter_enough(struct kbr_waiter_entry *entry)
 
 	if (entry->end >= 0 && kbr_log_end(log) > entry->end)
 		return true;
-	if (entry->synced && kbr_log_synced(log) > entry->offset)
-		return true;
 	if (kbr_partition_hw(entry->part) <= entry->offset)
 		return false;
 	if (!before)
@@ -102,7 +100,7 @@ void kbr_waiter_mark(struct kbr_waiter_mark *mark, const struct kbr_partition *p
 }
 
 static void kbr_waiter_add_log(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
-			       const struct kbr_waiter_mark *mark, s64 end, bool synced)
+			       const struct kbr_waiter_mark *mark, s64 end)
 {
 	struct kbr_waiter_entry *entry = &waiter->entries[waiter->count];
 
@@ -114,24 +112,18 @@ static void kbr_waiter_add_log(struct kbr_waiter *waiter, struct kbr_partition *
 	entry->size = mark->size;
 	entry->start = mark->start;
 	entry->end = end;
-	entry->synced = synced;
 	kbr_waiter_join(waiter, entry, &part->wait);
 }
 
 void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
 			  const struct kbr_waiter_mark *mark)
 {
-	kbr_waiter_add_log(waiter, part, offset, mark, -1, false);
-}
-
-void kbr_waiter_add_sync(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset)
-{
-	kbr_waiter_add_log(waiter, part, offset, &(struct kbr_waiter_mark) {}, -1, true);
+	kbr_waiter_add_log(waiter, part, offset, mark, -1);
 }
 
 void kbr_waiter_add_replica(struct kbr_waiter *waiter, struct kbr_partition *part, s64 end, s64 hw)
 {
-	kbr_waiter_add_log(waiter, part, hw, &(struct kbr_waiter_mark) {}, end, false);
+	kbr_waiter_add_log(waiter, part, hw, &(struct kbr_waiter_mark) {}, end);
 }
 
 void kbr_waiter_add_head(struct kbr_waiter *waiter, wait_queue_head_t *head)

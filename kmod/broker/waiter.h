@@ -37,7 +37,6 @@ struct kbr_watch;
  * @size: log size that has been counted so far (under @head's lock); 0: unknown, so any progress wakes
  * @start: log start when @size was read, so that bytes removed by retention do not hide appended ones
  * @end: for a follower, also wake when the log end passes this offset; otherwise -1
- * @synced: also wake when the synced end passes @offset
  * @state: enum kbr_partition_state when the wait began; a change wakes
  * @condemned: kbr_topic.condemned when the wait began; a change wakes
  */
@@ -51,7 +50,6 @@ struct kbr_waiter_entry {
 	u64 size;
 	s64 start;
 	s64 end;
-	bool synced;
 	u8 state;
 	bool condemned;
 };
@@ -95,8 +93,6 @@ void kbr_waiter_init(struct kbr_waiter *waiter, struct workqueue_struct *wq,
  * call, before it goes to sleep.
  */
 void kbr_waiter_add_partition(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset);
-/** kbr_waiter_add_sync() - like kbr_waiter_add_partition(), but the sync of @offset wakes, too */
-void kbr_waiter_add_sync(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset);
 /** kbr_waiter_mark() - sample the size of @part's log; call it before checking how much there is to read */
 void kbr_waiter_mark(struct kbr_waiter_mark *mark, const struct kbr_partition *part);
 /**

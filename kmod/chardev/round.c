@@ -116,7 +116,7 @@ static int kbr_round_append(struct kbr_round *round)
 
 	if (mutex_lock_interruptible(&writer->lock))
 		return -ERESTARTSYS;
-	round->sync.acks = writer->acks;
+	round->sync.acks = kbr_writer_acks(round->open);
 	round->sync.transactional = writer->txn_member.txn;
 	err = round->open->handle.format == KBROKER_FORMAT_BATCH ? 0 : -EINVAL;
 	if (!err && kbr_writer_check(round->open))

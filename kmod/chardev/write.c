@@ -119,7 +119,7 @@ static ssize_t kbr_open_write_async(struct kbr_open *open, struct kiocb *iocb,
 	write->settled = iocb->ki_filp->f_flags & O_NONBLOCK;
 	ret = kbr_open_write_now(open, iocb, from, write);
 	if (ret > 0 && write->part && !write->detached &&
-	    (write->forwarded || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL))
+	    (write->forwarded || kbr_writer_acks(open) == KBR_ACKS_ALL))
 		return kbr_async_start(async, write, ret);
 	if (ret > 0)
 		kbr_write_count(write);
@@ -136,14 +136,14 @@ static ssize_t kbr_open_write_iter(struct kbr_open *open, struct kiocb *iocb, st
 	ssize_t ret;
 	int err;
 
-	if (!is_sync_kiocb(iocb) && (!nonblock || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL)) {
+	if (!is_sync_kiocb(iocb) && (!nonblock || kbr_writer_acks(open) == KBR_ACKS_ALL)) {
 		if (!(iocb->ki_flags & IOCB_DSYNC))
 			return kbr_open_write_async(open, iocb, from, &write);
 		if (nowait)
 			return kbr_open_await_running(open, KBR_WAIT_NEVER) ?: -EAGAIN;
 	}
 	/* W5: like a regular file, O_NONBLOCK waits for the disk, since some runtimes set the flag unasked. */
-	write.settled = nonblock && !nowait && READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
+	write.settled = nonblock && !nowait && kbr_writer_acks(open) == KBR_ACKS_ALL;
 	write.detached = write.nowait && !write.settled;
 	ret = kbr_open_write_now(open, iocb, from, &write);
 	/* S9: a broker that has just returned may know no leaders yet. */

@@ -240,7 +240,7 @@ bool kbr_writer_can_commit(struct kbr_open *open)
 	if (READ_ONCE(kbr_open_topic(open)->broker->writes_held) ||
 	    kbr_drain_holds_any(kbr_open_topic(open)))
 		return false;
-	if (READ_ONCE(writer->acks) != KBR_ACKS_ALL)
+	if (kbr_writer_acks(open) != KBR_ACKS_ALL)
 		return true;
 	if (open->part)
 		return kbr_replica_can_commit(open->part);
@@ -334,7 +334,7 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	written = kbr_writer_note(open, part);
 	if (!written)
 		return -ENOMEM;
-	produce->acks = writer->acks;
+	produce->acks = kbr_writer_acks(open);
 	produce->nowait = write->nowait;
 	produce->final = write->final;
 	produce->lazy = writer->pipe && write->detached &&
@@ -360,7 +360,7 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	if (!written->unsettled)
 		written->failures = produce->failures;
 	written->kept = write->forwarded;
-	if (write->detached || writer->acks != KBR_ACKS_ALL) {
+	if (write->detached || produce->acks != KBR_ACKS_ALL) {
 		size_t least = written->kept ? KBR_COPY_BYTES_MIN : 0;
 
 		WRITE_ONCE(writer->ahead, writer->ahead + max(produce->len, least));
@@ -628,7 +628,7 @@ static int kbr_writer_probe(const struct kbr_write *write)
 int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync)
 {
 	const struct kbr_topic_config *config = &kbr_open_topic(open)->config;
-	bool all = READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
+	bool all = kbr_writer_acks(open) == KBR_ACKS_ALL;
 	int err = 0;
 
 	if (!write->part)

@@ -3,6 +3,8 @@
 #ifndef _KBR_CHARDEV_WRITER_H
 #define _KBR_CHARDEV_WRITER_H
 
+#include "broker/cluster.h"
+#include "broker/partition_write.h"
 #include "chardev/open.h"
 
 /**
@@ -97,6 +99,15 @@ void kbr_open_fail_txn(struct kbr_open *open, int err);
 int kbr_writer_check_txn(const struct kbr_writer *writer);
 int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 			  struct kbr_produce *produce, struct kbr_write *write);
+
+/* W1, W1a: the acks that apply to a write. A standalone broker has no failover. Any context. */
+static inline int kbr_writer_acks(const struct kbr_open *open)
+{
+	const struct kbr_topic *topic = kbr_open_topic(open);
+	int acks = READ_ONCE(open->writer.acks);
+
+	return kbr_cluster_is_member(topic->broker) ? kbr_topic_acks(topic, acks) : acks;
+}
 
 /* Record an acknowledged write's latency. The partition leader records that of a forwarded write. Any context. */
 static inline void kbr_write_count(const struct kbr_write *write)

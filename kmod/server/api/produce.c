@@ -7,7 +7,7 @@
  * A request waits for two things. Before it appends a batch, it waits until the broker is below log.unsynced.bytes.max,
  * and for its turn at the partition. Later requests wait, too, or batches would be reordered. Afterwards it waits for
  * its acks, one partition after the other, since the response needs all of them anyway. Meanwhile later requests
- * continue, and share the next sync. With flush.policy=sync, acks=1 waits for the leader's sync.
+ * continue, and share the next sync. With flush.policy=sync, acks=1 is treated as acks=all.
  *
  * A transaction's first batch in a partition also waits for the transaction's coordinator. From version 12 on, the
  * coordinator adds the partition to the transaction, together with the request's following partitions, so that they
@@ -117,7 +117,7 @@ struct kbr_produce_added {
  * @failed: a partition was refused
  * @hints: the response names the current leader of a partition
  * @entry: wait queue entry
- * @pending: appended batches that wait for their commit (acks=all) or their sync (acks=1)
+ * @pending: appended batches that wait for their commit
  * @pending_done: index of the first entry of @pending whose outcome is unknown
  * @pending_ahead: no entry of @pending before this index still waits for its commit
  * @pending_synced: number of entries of @pending for which a sync was requested
@@ -684,8 +684,7 @@ static void kbr_produce_end_asking(struct kbr_produce_state *state)
 static void kbr_produce_next_partition(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
-	bool durable = state->acks == KBR_ACKS_LEADER && state->topic &&
-		       !READ_ONCE(state->topic->config.flush_async);
+	int acks = state->topic ? kbr_topic_acks(state->topic, state->acks) : state->acks;
 	struct kbr_str records;
 
 	state->partitions--;
@@ -698,10 +697,9 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 	state->produce = (struct kbr_produce) {
 		.buf = (void *)records.at,
 		.len = max(records.len, 0),
-		.acks = state->acks,
+		.acks = acks,
 		.nowait = true,
-		.defer_sync = state->acks == KBR_ACKS_ALL || durable,
-		.durable = durable,
+		.defer_sync = acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
 		.txn_owner = kbr_txn_request_owner(&state->transactional_id),
 		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
@@ -793,13 +791,9 @@ static void kbr_produce_note_lost(struct kbr_request *req, const struct kbr_prod
 static int kbr_produce_fate(const struct kbr_produce_state *state,
 			    const struct kbr_produce_pending *pending)
 {
-	s64 last = pending->last_offset;
-
 	if (unlikely(pending->challenge))
 		return kbr_replica_proven(pending->part, pending->challenge);
-	if (state->acks == KBR_ACKS_LEADER)
-		return kbr_partition_durable(pending->part, last, pending->failures);
-	return kbr_partition_stored(pending->part, last, pending->failures,
+	return kbr_partition_stored(pending->part, pending->last_offset, pending->failures,
 				    state->transactional_id.len >= 0);
 }
 
@@ -841,8 +835,6 @@ static bool kbr_produce_settle(struct kbr_request *req)
 			kbr_produce_park(req, deadline);
 			if (next->challenge)
 				kbr_waiter_add_head(&req->waiter, &next->part->wait);
-			else if (state->acks == KBR_ACKS_LEADER)
-				kbr_waiter_add_sync(&req->waiter, next->part, last);
 			else
 				kbr_waiter_add_partition(&req->waiter, next->part, last);
 			/* Check again, in case the commit happened before the waiter was added. */

@@ -290,7 +290,7 @@ class Filler:
         for path in glob.glob(f"{DISK}/**/later-0/*.log", recursive=True):
             sync(path)
         for name in "lines", "later", "orders":
-            self.write(name, "".join(f"{LATE} {i}\n" for i in range(20)), acks=1)
+            self.write(name, "".join(f"{LATE} {i}\n" for i in range(20)), acks=0)
 
 
 def cut_power():

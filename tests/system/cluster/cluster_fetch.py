@@ -35,7 +35,7 @@ def idle_after_cut(one, two, three):
     say(comes_true(lambda: high_watermark(three) == high_watermark(one) == 2102), "all that was written is committed")
     for follower, line in (one, "kept"), (two, "lost"):
         tell((follower,), -1, 3, 3, (1, 3))
-        three.produce([line], "--acks", "1")
+        three.produce([line], "--acks", "0")
         say(comes_true(lambda: b"kept" in two.log()), f"broker {follower.id} stops following, and the leader takes a record")
     tell((one, two), 2, 4, 4, (1, 2))
     say(comes_true(lambda: high_watermark(two) == 2103), "a new leader commits the first of these records")
@@ -66,7 +66,7 @@ def main(one, two, three):
     say(same(two, one) and same(two, three), "and all follow it")
 
     two.link("down")
-    equal("alone, a leader still appends", two.produce(["lost1", "lost2"], "--acks", "1")[0], 0)
+    equal("alone, a leader still appends", two.produce(["lost1", "lost2"], "--acks", "0")[0], 0)
     say(b"lost2" in two.log(), "to its own log")
     tell((one, three), 3, 2, 2, (1, 3))
     equal("the others go on without it", three.produce([f"c{i}" for i in range(100)])[0], 0)
@@ -80,7 +80,7 @@ def main(one, two, three):
     say(comes_true(lambda: not one.connected(three)), "with another secret there is no connection")
     say(comes_true(lambda: be(one.peer(three).get(K["KBROKER_A_PEER_ERROR"], b"\0")) != 0), "and the peer's error is told")
     before = len(one.log())
-    equal("those that are left go on", three.produce(["d"], "--acks", "1")[0], 0)
+    equal("those that are left go on", three.produce(["d"], "--acks", "0")[0], 0)
     equal("it gets nothing", len(one.log()), before)
     one.secret(secret)
     say(comes_true(lambda: one.connected(three)) and same(three, one), "with the right one it catches up")

@@ -44,7 +44,7 @@ class Partition:
 def eager(path):
     """An open whose writes wait for nothing."""
     fd = os.open(path, os.O_WRONLY | os.O_NONBLOCK)
-    fcntl.ioctl(fd, SET_ACKS, struct.pack("i", 1))
+    fcntl.ioctl(fd, SET_ACKS, struct.pack("i", 0))
     return fd
 
 

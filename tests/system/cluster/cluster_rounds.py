@@ -25,8 +25,8 @@ def lead(brokers, leader, isr):
         broker.replica("t", UUID, leader, epoch, epoch, isr, (1, 2))
 
 
-def writer(broker):
-    return open_(f"/dev/{broker.name}/t/all", os.O_WRONLY, BATCH)
+def writer(broker, topic="t"):
+    return open_(f"/dev/{broker.name}/{topic}/all", os.O_WRONLY, BATCH)
 
 
 def produce(broker, *options):
@@ -56,6 +56,13 @@ def forwarded(one, two):
 def failed(one, two):
     lead((one, two), -1, (1, 2))
     fd = writer(two)
+    set_acks(fd, 1)
+    equal("W1a, A11: acks 1 does not wait for a leader", write_round(fd, [(0, [A])]),
+          [(-1, 0, "EAGAIN")])
+    uuid = os.urandom(16)
+    two.topic("async", uuid, ("flush.policy", "async"), ("delivery.timeout.ms", "5000"))
+    two.replica("async", uuid, -1, 0, 0, (2,), (2,))
+    fd = writer(two, "async")
     set_acks(fd, 1)
     equal("C4: EREMOTE without a leader is not stored", write_round(fd, [(0, [A])]),
           [(-1, 0, "EREMOTE")])

@@ -11,7 +11,7 @@
 	{ "compression", 'z', "none|gzip|snappy|lz4|zstd", "compress batches (default: none)" }, \
 	{ "level", 0, "N", "compression level" }, \
 	{ "acks", 0, "all|1|0|-1", \
-	  "wait until records are on the disks of all in-sync replicas (all, the default) or appended (1, 0)" }, \
+	  "wait until records are committed (all, the default; 1 in a cluster) or appended" }, \
 	{ "linger-ms", 0, "MS", "how long a record may wait for a batch to fill (default: 5)" }, \
 	{ "batch-size", 0, "BYTES", "size of a full batch (default: 256k)" }
 

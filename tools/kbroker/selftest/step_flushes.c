@@ -104,7 +104,7 @@ static int join_journal(const struct kb_test_node *node, const int *fd)
 static int open_partition(const struct kb_test_node *node, int partition, int *fd)
 {
 	char *path = kb_asprintf("%s/" TOPIC "/%d", node->devices, partition);
-	int32_t acks = 1;
+	int32_t acks = 0;
 	int ret = KB_OK;
 
 	*fd = open(path, O_WRONLY | O_CLOEXEC);

@@ -53,7 +53,8 @@ struct kbroker_delivery {
  * struct kbroker_producer_config - settings; initialize them with KBROKER_PRODUCER_CONFIG_INIT
  * @size: sizeof(struct kbroker_producer_config)
  * @mount: directory of the broker's devices; NULL for $KBROKER_DEVICES or "/dev/kbroker"
- * @acks: -1 (all: committed, the default), 1 (appended) or 0
+ * @acks: -1 (all: committed, the default), 1 (appended) or 0; in a cluster, 1 is the same as -1
+ *	unless the topic has flush.policy=async
  * @codec: enum kbroker_codec
  * @level: compression level or KBROKER_LEVEL_DEFAULT
  * @partitioner: enum kbroker_partitioner

@@ -27,6 +27,7 @@ class Producer(Client):
     """Writes records to a topic, in batches and in the background. Threads and tasks can share it.
 
     acks: with "all", a record is stored once it is committed; with 1 or 0, once it is appended.
+        In a cluster, 1 is the same as "all" unless the topic has flush.policy=async.
     compression: the codec of the batches.
     partitioner: how a record finds its partition; "murmur2" hashes the key as the command and Kafka's Java client do.
     linger: how long a record may wait for its batch to fill.
