@@ -235,6 +235,8 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	if (!err)
 		pos.position = group ? kbr_devgroup_counted(group->member.dg, index) :
 				       kbr_reader_position(open, index);
+	if (pos.position < 0)
+		pos.position = remote ? bounds.start : kbr_log_floor(&part->log);
 	if (remote && !err && !group)
 		pos.position = kbr_ioctl_remote_position(open, index, &bounds);
 	mutex_unlock(&open->reader.lock);
@@ -334,6 +336,8 @@ static long kbr_ioctl_seek_time(struct kbr_open *open, void __user *arg)
 		err = kbr_ioctl_seek_time_all(open, seek.timestamp);
 	else if (!err)
 		kbr_reader_seek(open, index, seek.offset);
+	if (!err)
+		open->reader.overtaken = false;
 	mutex_unlock(&open->reader.lock);
 	return err;
 }
@@ -363,7 +367,6 @@ static int kbr_ioctl_next_record(struct kbr_open *open, struct kbroker_next *nex
 
 static int kbr_ioctl_find_next(struct kbr_open *open, struct kbroker_next *next)
 {
-	bool overtaken = open->reader.overtaken;
 	int err = 0;
 
 	while (!kbr_topic_gone(kbr_open_topic(open))) {
@@ -373,10 +376,8 @@ static int kbr_ioctl_find_next(struct kbr_open *open, struct kbroker_next *next)
 			err = kbr_ioctl_next_record(open, next);
 		if (err != -EPIPE)
 			break;
-		overtaken = true;	/* P9: only read() reports the loss */
-		err = 0;
+		err = 0;	/* P9: only read() reports the loss */
 	}
-	open->reader.overtaken = overtaken;
 	return err;
 }
 

@@ -59,6 +59,8 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to)
 		if (reader->done < total)
 			break;
 		kbr_reader_consume(open);
+		if (unlikely(reader->overtaken))
+			break;
 		/* Fast path for a reader that has caught up: do not look for another batch. */
 		if (open->part && kbr_reader_end(open, open->part) <= reader->rec.offset + 1 &&
 		    !kbr_reader_is_remote(open->part, reader->rec.offset + 1))

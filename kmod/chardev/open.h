@@ -76,7 +76,7 @@ struct kbr_written;
  * @walking: @it and @unpacked are set
  * @have: @rec is set
  * @done: bytes of @rec's line that the user has read
- * @overtaken: retention has deleted unread records, which was noticed outside read(); the next read() reports it
+ * @overtaken: retention has deleted unread records, and no read() has reported that yet
  * @wants: &struct kbr_remote_want for partitions read at their leaders, by partition; kept until the last close
  * @ends: for a ".now" node, each partition's end offset at the open; otherwise NULL
  * @ends_count: entries of @ends

@@ -16,10 +16,9 @@
 
 static ssize_t kbr_open_read_format(struct kbr_open *open, struct iov_iter *to)
 {
-	if (unlikely(open->reader.overtaken)) {
-		open->reader.overtaken = false;
+	/* P11: a partly read line is finished first. */
+	if (unlikely(open->reader.overtaken) && !open->reader.done)
 		return -EPIPE;
-	}
 	switch (open->handle.format) {
 	case KBROKER_FORMAT_RECORD:
 		return kbr_record_read(open, to);
@@ -39,6 +38,8 @@ static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
 	if (limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		return 0;
 	ret = kbr_open_read_format(open, to);
+	if (unlikely(ret == -EPIPE))
+		kbr_reader_tell_loss(open);
 	if (limited && ret > 0)
 		kbr_open_charge(open, KBR_QUOTA_FETCH, ret);
 	return ret;

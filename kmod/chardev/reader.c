@@ -261,7 +261,8 @@ void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset)
 	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
 
 	kbr_reader_set_position(open, index, offset);
-	if (sp)
+	/* The group must not move past a loss before kbr_reader_tell_loss(). */
+	if (sp && !open->reader.overtaken)
 		kbr_devgroup_skip(&kbr_open_group(open)->member, sp, offset);
 }
 
@@ -312,7 +313,6 @@ void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset)
 {
 	struct kbr_reader *reader = &open->reader;
 
-	reader->overtaken = false;
 	if (reader->current_index == index && !reader->orphan)
 		kbr_reader_drop(open);
 	kbr_reader_set_position(open, index, offset);
@@ -376,14 +376,31 @@ void kbr_reader_move_member(struct kbr_open *open, struct kbr_devgroup_part *beg
 	reader->current_index = 0;
 }
 
+/* P9, P10, G10: move the cursor @index up to the log's @start. Returns -EPIPE or 0. */
+static int kbr_reader_pass_loss(struct kbr_open *open, unsigned int index, s64 start)
+{
+	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
+	s64 position = *kbr_cursor_position(open, index);
+	bool begun = open->handle.read_any || (sp && READ_ONCE(sp->counted) >= 0);
+
+	kbr_reader_seek(open, index, start);
+	if (position < 0 || position >= start ||
+	    kbr_snapshot_excludes(&open->reader, index, position))
+		return 0;
+	WRITE_ONCE(open->handle.lost, open->handle.lost + (start - position));
+	if (!begun || (!sp && open->handle.format == KBROKER_FORMAT_LINES))
+		return 0;
+	open->reader.overtaken = true;
+	return -EPIPE;
+}
+
 /**
  * kbr_reader_check_start() - move the cursor to the log start if it is unset or below the start
  * @open: the open
  * @index: entry of the cursors
  *
- * Records that retention deleted unread are counted as lost. Context: reader lock held. Return: 0; -EPIPE, once, if
- * records were lost and the format reports that.
- * Return: 0; -EPIPE the reader was overtaken and its format says so (once: it now stands at the log start).
+ * Records that retention deleted unread are counted as lost. Context: reader lock held.
+ * Return: 0; -EPIPE, once, if read() must report the loss, which reader.overtaken then remembers.
  */
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 {
@@ -393,13 +410,34 @@ int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 
 	if (likely(position >= start) || kbr_replica_is_elsewhere(part))
 		return 0;
-	kbr_reader_seek(open, index, start);
-	if (position < 0 || kbr_snapshot_excludes(&open->reader, index, position))
-		return 0;
-	WRITE_ONCE(open->handle.lost, open->handle.lost + (start - position));
-	if (!open->handle.read_any || open->handle.format == KBROKER_FORMAT_LINES)
-		return 0;
-	return -EPIPE;
+	return kbr_reader_pass_loss(open, index, start);
+}
+
+/*
+ * A read() returns -EPIPE. For a group member, that covers all partitions of this broker, and the
+ * missed offsets count like records (G10a). Readers of lines seldom read again after an error, so
+ * theirs count at once. Context: reader lock held, inside the read.
+ */
+void kbr_reader_tell_loss(struct kbr_open *open)
+{
+	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_open_group *group = kbr_open_group(open);
+	unsigned int i;
+
+	for (i = 0; group && i < cursors->count; i++) {
+		struct kbr_devgroup_part *sp = cursors->parts[i];
+
+		if (!kbr_reader_is_remote(sp->part, cursors->pos[i].offset))
+			kbr_reader_check_start(open, i);
+		if (cursors->positions[i] <= sp->next)
+			continue;
+		if (open->handle.format == KBROKER_FORMAT_LINES &&
+		    READ_ONCE(group->member.txn_step) == KBR_DEVGROUP_TXN_NONE)
+			kbr_devgroup_skip(&group->member, sp, cursors->positions[i]);
+		else
+			kbr_devgroup_give(&group->member, sp, cursors->positions[i]);
+	}
+	open->reader.overtaken = false;
 }
 
 static int kbr_reader_reserve(struct kbr_reader *reader, size_t size)
@@ -501,13 +539,11 @@ int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr
 	if (ret != -ERANGE)
 		return ret;
 	/* Continue at the log start if retention overtook the reader, or at the end if the log was truncated. */
-	kbr_reader_seek(open, index, pos->offset < bounds.start ? bounds.start : bounds.hw);
 	ret = 0;
-	if (position >= 0 && position < bounds.start && !kbr_snapshot_excludes(&open->reader, index, position)) {
-		WRITE_ONCE(open->handle.lost, open->handle.lost + (bounds.start - position));
-		if (open->handle.read_any && open->handle.format != KBROKER_FORMAT_LINES)
-			ret = -EPIPE;
-	}
+	if (pos->offset < bounds.start)
+		ret = kbr_reader_pass_loss(open, index, bounds.start);
+	else
+		kbr_reader_seek(open, index, bounds.hw);
 	return ret ?: kbr_remote_read(want, pos->offset, chunk, &bounds);
 }
 
@@ -536,7 +572,6 @@ void kbr_reader_look(struct kbr_open *open)
 	struct kbr_remote_chunk *chunk;
 	struct kbr_cursors *cursors;
 	unsigned int i;
-	int ret;
 
 	/* Checking partition 0 is enough: either all partitions of a topic are replicated, or none is. */
 	if (likely(!kbr_open_partition(open, 0)->replicas) ||
@@ -548,11 +583,8 @@ void kbr_reader_look(struct kbr_open *open)
 		if (!kbr_reader_is_remote(kbr_reader_partition(open, i), cursors->pos[i].offset) ||
 		    kbr_reader_has_error(open, kbr_reader_partition(open, i), cursors->pos[i].offset))
 			continue;
-		ret = kbr_reader_look_remote(open, i, &chunk);
-		if (ret == 1)
+		if (kbr_reader_look_remote(open, i, &chunk) == 1)
 			kbr_remote_put_chunk(chunk);
-		else if (ret == -EPIPE)
-			open->reader.overtaken = true;	/* P9: only read() reports the loss */
 	}
 	mutex_unlock(&open->reader.lock);
 }
@@ -924,16 +956,12 @@ s64 kbr_reader_skip_gap(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
 	s64 position = kbr_reader_position(open, 0);
-	int ret;
 
 	if (likely(!kbr_reader_may_gap(open->part, position)) ||
 	    open->handle.format == KBROKER_FORMAT_BATCH)
 		return position;
-	ret = kbr_reader_next(open);
-	if (ret == 1)
+	if (kbr_reader_next(open) == 1)
 		kbr_reader_set_position(open, 0, reader->rec.offset);
-	else if (ret == -EPIPE)
-		reader->overtaken = true;	/* P9: only read() reports the loss */
 	return kbr_reader_position(open, 0);
 }
 
@@ -980,7 +1008,8 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 	rcu_read_lock();
 	cursors = rcu_dereference(open->reader.cursors);
 	/* This is only a hint: read() checks again under the lock. */
-	ready = !cursors || kbr_devgroup_ready(member) || data_race(open->reader.orphan);
+	ready = !cursors || kbr_devgroup_ready(member) ||
+		data_race(open->reader.orphan | open->reader.overtaken);
 	for (index = 0; !ready && index < cursors->count; index++) {
 		sp = cursors->parts[index];
 		ready = kbr_reader_part_ready(open, sp->part,

@@ -44,6 +44,7 @@ void kbr_reader_forget_remote(struct kbr_open *open);
 int kbr_reader_await_controller(const struct kbr_partition *part);
 int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds);
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index);
+void kbr_reader_tell_loss(struct kbr_open *open);
 int kbr_reader_next(struct kbr_open *open);
 void kbr_reader_consume(struct kbr_open *open);
 ssize_t kbr_reader_read(struct kbr_open *open, struct kbr_partition *part, struct kbr_log_pos *pos,

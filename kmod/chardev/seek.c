@@ -69,11 +69,13 @@ static loff_t kbr_open_seek(struct kbr_open *open, loff_t offset, int whence)
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	if (open->part) {
+		open->reader.overtaken = false;
 		kbr_reader_seek(open, 0, ret);
 		ret = kbr_reader_skip_gap(open);
 	} else if (kbr_open_group(open)) {
 		ret = -ESPIPE;	/* the open joined a group meanwhile */
 	} else {
+		open->reader.overtaken = false;
 		ret = kbr_open_seek_all(open, whence);
 	}
 	mutex_unlock(&open->reader.lock);

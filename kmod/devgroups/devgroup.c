@@ -797,8 +797,6 @@ s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 		kbr_group_unlock(dg->group);
 	}
 	mutex_unlock(&dg->lock);
-	if (counted < 0)
-		counted = kbr_log_floor(&kbr_topic_partition(dg->topic, index)->log);
 	return counted;
 }
 

@@ -366,7 +366,7 @@ void kbr_devgroup_part_dirty(struct kbr_devgroup_part *sp);
 bool kbr_devgroup_part_mark(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_part_clean() - clear the dirty flag after taking @sp off the dirty list, so that it can be requeued */
 void kbr_devgroup_part_clean(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_counted() - the offset up to which partition @index was consumed, or its log start if unread */
+/** kbr_devgroup_counted() - the offset up to which partition @index was consumed, or -1 if unread */
 s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index);
 /** kbr_devgroup_set_poll() - set how long @member may take to confirm the records it has read; 0: no limit */
 void kbr_devgroup_set_poll(struct kbr_devgroup_member *member, u32 ms);

@@ -152,7 +152,7 @@ static void kbr_sg_test_stop(struct kunit *test)
 	c = kbr_sg_join(st, 2);
 	KUNIT_EXPECT_EQ(test, c->owned, 2);
 	KUNIT_EXPECT_EQ(test, kbr_devgroup_counted(c->dg, 0), 3);
-	KUNIT_EXPECT_EQ(test, kbr_devgroup_counted(c->dg, 1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_devgroup_counted(c->dg, 1), -1);
 	kbr_devgroup_leave(a);
 	kbr_devgroup_leave(b);
 	kbr_devgroup_leave(c);
@@ -289,7 +289,7 @@ static void kbr_sg_test_deleted(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, st->topic);
 	b = kbr_sg_join(st, 1);
 	KUNIT_EXPECT_EQ(test, b->owned, 2);
-	KUNIT_EXPECT_EQ(test, kbr_devgroup_counted(b->dg, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_devgroup_counted(b->dg, 0), -1);
 	kbr_devgroup_leave(a);
 	KUNIT_EXPECT_EQ(test, kbr_sg_committed(st, 0), -1);
 	kbr_devgroup_leave(b);

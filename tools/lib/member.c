@@ -45,6 +45,7 @@
  * @batches: the device has the batch format
  * @walking: the last record was one of the batches in @buf
  * @holds: the last poll has returned a record that is neither committed nor in a transaction
+ * @overtaken: the last poll has returned -EPIPE, and closing counts the missed offsets
  * @losses: that of @link when the member got that record, or joined its transaction
  * @singles: records that were read one by one, without a wait or a commit
  * @singles_max: at this count the member switches to batches
@@ -66,6 +67,7 @@ struct kbroker_member {
 	bool batches;
 	bool walking;
 	bool holds;
+	bool overtaken;
 	unsigned int losses;
 	u32 singles;
 	u32 singles_max;
@@ -199,11 +201,21 @@ void kbroker_member_abandon(struct kbroker_member *m)
 	m->progress = &m->no_page;
 }
 
+void kbl_member_keep_loss(struct kbroker_member *m)
+{
+	m->overtaken = false;
+}
+
 void kbroker_member_close(struct kbroker_member *m)
 {
+	char too_small;
+
 	if (!m)
 		return;
 	kbl_link_release(&m->link);
+	/* A program that exits at -EPIPE must get past it. This read counts, and takes no record. */
+	if (m->overtaken && m->fd >= 0)
+		(void)!read(m->fd, &too_small, 1);
 	kbroker_member_abandon(m);
 	kbl_reader_release(&m->reader);
 	free(m->buf.bytes);
@@ -378,6 +390,7 @@ static int kbl_member_enter(struct kbroker_member *m, __s32 transaction)
 	/* This counts the last record. Before the join, that would have consumed it for good. */
 	kbl_member_end_walk(m);
 	m->joined = 1;
+	m->overtaken = false;
 	m->holds = false;
 	m->losses = m->link.losses;
 	m->singles = m->singles_max;
@@ -564,6 +577,7 @@ static noinline int kbl_member_poll_other(struct kbroker_member *m, struct kbrok
 		return 1;
 	kbl_link_lock(&m->link);
 	ret = kbl_member_wait(m, message, timeout_ms);
+	m->overtaken = ret == -EPIPE && !m->joined;
 	if (!m->joined) {
 		m->holds = ret == 1;
 		m->losses = m->link.losses;

@@ -24,6 +24,9 @@ int kbl_member_ioctl(struct kbroker_member *member, unsigned long request, void 
 /** kbl_member_await() - wait until the member has its device again; 0 or a negative errno */
 int kbl_member_await(struct kbroker_member *member);
 
+/** kbl_member_keep_loss() - after -EPIPE: leave the group's position where it is at the close */
+void kbl_member_keep_loss(struct kbroker_member *member);
+
 /** kbl_member_presence() - the first step of kbroker_member_state(), which never waits */
 int kbl_member_presence(struct kbroker_member *member);
 

@@ -136,17 +136,20 @@ def retention(name):
     put(name, b"a", b"b", b"c")
     kbroker("group", "reset-offsets", name, "--topic", name, "--to-offset", "1")
     kbroker("partition", "delete-records", name, "0", "--offset", "2")
-    ends("records that were deleted unread are reported", drain(name, "", "cat"), 0,
-         "retention has deleted records", "--hold")
+    reset = f"group reset-offsets {name} --topic {name}:0 --to-earliest"
+    for title in "records that were deleted unread stop a transform", "also at its next start":
+        ends(title, drain(name, "", "cat"), 1, "retention has deleted records", "--hold", reset)
+    kbroker(*reset.split())
+    ends("until its group is reset", drain(name, "", "cat"), 0)
     transform = shell(name, "--batch-records 1", "cat; echo $$ >&2; kill -STOP $$")
     put(name, b"d", b"e", b"f")
     pid = int(transform.stderr.readline())
     kbroker("partition", "delete-records", name, "0", "--offset", "5")
     wait_for(lambda: ") T " in Path(f"/proc/{pid}/stat").read_text(encoding="ascii"))
     os.kill(pid, signal.SIGCONT)
-    say(says(transform, "retention has deleted records"), "also while the transform runs")
-    transform.terminate()
-    transform.communicate(timeout=60)
+    ends("a loss also stops one that runs", transform, 1, "retention has deleted records")
+    ends("and its successor", drain(name, "", "cat"), 1, reset)
+    kbroker(*reset.split())
     drain(name, "", "cat").communicate(timeout=60)
     equal("and the rest is transformed", values("retention.out"), [b"c", b"d", b"f"])
 

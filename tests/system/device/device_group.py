@@ -376,8 +376,39 @@ def starts():
     os.close(a)
     kbroker("partition", "delete-records", "g10", "0", "--offset", "5")
     a = open_(path, NONBLOCK, RECORD)
-    equal("G10: an overtaken one goes on there", parse_record(os.read(a, 4096))["offset"], 5)
-    equal("P9: what it missed is known", info(a)["lost"], 2)
+    fails("G10a: an overtaken one is told", errno.EPIPE, os.read, a, 4096)
+    os.close(a)
+    a = open_(path, NONBLOCK, BATCH)
+    equal("G10a: NEXT counts nothing", (next_(a)[1], counted(a, 1)), (5, [3]))
+    fails("G10a: the successor is told again", errno.EPIPE, os.read, a, 4096)
+    set_format(a, RECORD)
+    equal("G10a: and goes on at the log start", parse_record(os.read(a, 4096))["offset"], 5)
+    equal("P9: what it missed is known", (info(a)["lost"], counted(a, 1)), (2, [5]))
+    os.close(a)
+
+
+def overtaken_lines():
+    nodes = topic("g10a", 2)
+    path = node("g10a", "g")
+
+    def trim(partition, offset):
+        kbroker("partition", "delete-records", "g10a", str(partition), "--offset", str(offset))
+
+    fill(nodes, 4)
+    kbroker("group", "reset-offsets", "g", "--topic", "g10a", "--to-offset", "1")
+    trim(0, 2)
+    trim(1, 4)
+    a = open_(path, NONBLOCK)
+    fails("G10a: a reader of lines is told", errno.EPIPE, os.read, a, 4096)
+    os.close(a)
+    a = open_(path, NONBLOCK)
+    equal("G10a: once for all partitions, although it has left", os.read(a, 2), b"r0")
+    trim(0, 4)
+    produce(nodes[0], b"new")
+    equal("P11: a line is finished before the next loss", os.read(a, 4096), b".2\n")
+    equal("W13: which is readable", select.select([a], [], [], 0)[0], [a])
+    fails("G10a: and is reported", errno.EPIPE, os.read, a, 4096)
+    equal("G10a: before the rest", read_all(a), [b"new"])
     os.close(a)
 
 
@@ -577,6 +608,7 @@ def main():
     revocation()
     formats()
     starts()
+    overtaken_lines()
     sitting()
     gone()
     threads()

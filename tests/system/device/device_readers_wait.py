@@ -13,7 +13,7 @@ import time
 
 from backup_lib import PLACE
 from device_lib import DIR, Thread, kbroker, topic
-from history_lib import YEAR, Place, trim
+from history_lib import YEAR, Place, add, trim
 from library_lib import AWAY, SETTINGS, WAIT, Reader
 from queue_lib import ACCEPT, numbered, put, run_parts
 from tap import equal, say
@@ -117,6 +117,29 @@ def overtaken(name):
     equal("retention meanwhile is reported", (consumer.take(), consumer.take()),
           (-errno.EPIPE, b"b"))
     close(consumer)
+
+    groups = f"{name}-member", "command"
+    for group in groups:
+        kbroker("group", "reset-offsets", group, "--topic", name, "--to-earliest")
+    put(name, b"c")
+    trim(name, 2)
+    for when, taken, status in ("is told", -errno.EPIPE, 1), ("is told only once", b"c", 0):
+        member = Reader("member", name)
+        equal(f"a group {when}", member.take(), taken)
+        close(member)
+        equal(f"consume {when}", result(command("consume", name, "--group", "command", "--exit")),
+              (status, [b"c"] * status))
+
+    # The command prints "c" after it has found its start in both partitions.
+    kbroker("topic", "alter", name, "--partitions", "2")
+    for partition, when in (1, "before"), (0, "after"):
+        process = command("consume", name, "--offset", "-1", "--timeout-ms", "30000")
+        process.stdout.readline()
+        process.send_signal(signal.SIGSTOP)
+        add(name, ["lost"], partition)
+        trim(name, "latest", partition)
+        process.send_signal(signal.SIGCONT)
+        equal(f"consume fails at a loss {when} a partition's first record", result(process)[0], 1)
 
 
 def produce(name, values, *options):

@@ -48,6 +48,7 @@
  * @first_end: end of the partition when it was opened
  * @mark: tells whether the log is the same after a stop
  * @placed: its start was found
+ * @unwarned: @next was asked for, and the device will not report its loss before a first record
  * @ready: there may be something to read
  * @in_past: the log may lack @next, so the history is asked first
  * @done: it was read to its end
@@ -60,6 +61,7 @@ struct source {
 	int64_t first_end;
 	struct kbl_mark mark;
 	bool placed;
+	bool unwarned;
 	bool ready;
 	bool in_past;
 	bool done;
@@ -77,7 +79,8 @@ struct source {
  * @link: has the epoll instance, and waits for the broker
  * @start: where to start
  * @until: stop at records of this time (ms) or later; INT64_MAX none
- * @lost: how often retention removed records before they were read
+ * @lost: how often a partition could not continue at its next offset
+ * @missed: retention removed records before they were read
  * @offline: a partition was left out, since the broker could not open its log
  * @held: records that the command ends without
  * @read: records read, whether chosen or not
@@ -102,6 +105,7 @@ struct consume {
 	struct kb_start start;
 	int64_t until;
 	uint64_t lost;
+	bool missed;
 	bool offline;
 	struct kb_held held;
 	uint64_t read;
@@ -294,6 +298,7 @@ static int seek_source(struct consume *c, struct source *src)
 	if (reached < 0)
 		return seek_failed(c, src, errno);
 	src->next = reached;
+	src->unwarned = c->start.kind != KB_START_BEGINNING;
 	return mark_source(c, src);
 }
 
@@ -344,6 +349,14 @@ static int open_source(struct consume *c, int32_t partition)
 	return c->link.away ? KB_OK : place_source(c, src);
 }
 
+static void warn_missed(struct consume *c, const struct source *src)
+{
+	c->missed = true;
+	kb_warn_hint("increase retention.ms or retention.bytes, or read faster",
+		     "partition %" PRId32 ": retention removed records from offset %" PRId64
+		     " on before they were read", src->partition, src->next);
+}
+
 /* The log cannot go on at the source's next offset, but only at @reached. */
 static void move_source(struct consume *c, struct source *src, int64_t reached)
 {
@@ -359,10 +372,7 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 	}
 	c->lost++;
 	if (reached >= src->next) {
-		kb_warn_hint("increase retention.ms or retention.bytes, or read faster",
-			     "partition %" PRId32
-			     ": retention removed records from offset %" PRId64
-			     " on before they were read", src->partition, src->next);
+		warn_missed(c, src);
 	} else {
 		kb_warn("partition %" PRId32 " was truncated, replaced or compacted; "
 			"reading again from offset %" PRId64, src->partition, reached);
@@ -383,6 +393,7 @@ static int resume_source(struct consume *c, struct source *src)
 
 	if (reached >= 0 && reached != src->next)
 		move_source(c, src, reached);
+	src->unwarned = !c->past;
 	return reached < 0 ? (int)reached : 0;
 }
 
@@ -691,8 +702,21 @@ static int follow_device(struct consume *c, struct source *src)
 
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
 		return errno == EINTR ? KB_OK : read_failed(c, src, errno);
+	src->unwarned = false;
 	move_source(c, src, pos.position);
 	return KB_OK;
+}
+
+/* Until a device has returned records, it only counts those that it has missed (P10). */
+static void check_first_read(struct consume *c, struct source *src, bool has_read)
+{
+	struct kbroker_info info = { .size = sizeof(info) };
+
+	if (!src->unwarned || ioctl(src->fd, KBROKER_IOC_GET_INFO, &info))
+		return;
+	src->unwarned = !has_read && !info.lost;
+	if (info.lost)
+		warn_missed(c, src);
 }
 
 /* one read of one partition */
@@ -701,6 +725,8 @@ static int read_source(struct consume *c, struct source *src)
 	ssize_t n = read(src->fd, c->buf, c->buf_size);
 	int err = errno;
 
+	if (n > 0 || (n && err == EAGAIN))
+		check_first_read(c, src, n > 0);
 	if (n > 0)
 		return print_batches(c, src, c->buf, (size_t)n, INT64_MAX);
 	if (!n || err == ENODEV)
@@ -859,7 +885,7 @@ static int consume(struct consume *c, int64_t timeout_ms)
 /* A part of a topic may have old values that look like the latest, so the command prints all or nothing. */
 static int print_latest(struct consume *c)
 {
-	if (c->lost)
+	if (c->lost || c->missed)
 		return kb_fail(ENODATA, "run the command again",
 			       "cannot determine the latest values of topic %s: retention removed unread records",
 			       c->dev.topic);
@@ -946,7 +972,7 @@ out:
 	kb_latest_release(&c.latest);
 	kb_printer_release(&c.printer);
 	kb_topic_dev_release(&c.dev);
-	return ret == KB_OK && c.offline ? KB_REFUSED : ret;
+	return ret == KB_OK && (c.offline || c.missed) ? KB_REFUSED : ret;
 }
 
 const struct kb_cmd kb_cmds_consume[] = {

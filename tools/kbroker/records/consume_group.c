@@ -39,6 +39,7 @@
  * @stop: with --exit the ends of the partitions when the command started, else NULL
  * @partitions: entries of @stop
  * @offline: with --exit, a partition was left out, since the broker could not open its log
+ * @missed: retention removed records before the group read them
  * @held: records that the command ends without
  * @append_time: timestamps are the broker's
  * @headers: headers of the current record
@@ -53,6 +54,7 @@ struct group_consume {
 	int64_t *stop;
 	uint32_t partitions;
 	bool offline;
+	bool missed;
 	struct kb_held held;
 	bool append_time;
 	struct kb_header_list headers;
@@ -192,8 +194,9 @@ static bool has_read_all(const struct group_consume *g, int32_t except)
 
 		if ((int32_t)list[i] == except || list[i] >= g->partitions || (g->offline && !g->stop[list[i]]))
 			continue;
+		/* A position below the log start is not done before a read has reported that. */
 		done = !kbl_member_ioctl(g->member, KBROKER_IOC_GET_POSITION, &pos) &&
-		       MAX(pos.position, pos.log_start) >= MIN(g->stop[list[i]], pos.high_watermark);
+		       pos.position >= MIN(g->stop[list[i]], pos.high_watermark);
 	}
 	free(list);
 	return done && !kbl_member_presence(g->member);
@@ -221,6 +224,7 @@ static enum step read_failed(struct group_consume *g, int err)
 		kb_warn_hint("increase retention.ms or retention.bytes, or add members to the group",
 			     "topic %s: retention removed records before they were read",
 			     g->dev.topic);
+		g->missed = true;
 		return STEP_RECORD;
 	case EBADMSG:
 		kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
@@ -404,5 +408,5 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 	free(g.headers.parts);
 	kb_printer_release(&g.printer);
 	kb_topic_dev_release(&g.dev);
-	return ret == KB_OK && g.offline ? KB_REFUSED : ret;
+	return ret == KB_OK && (g.offline || g.missed) ? KB_REFUSED : ret;
 }

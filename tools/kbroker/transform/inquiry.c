@@ -18,14 +18,30 @@
  */
 #define BLIND_MS	75000
 
-static bool is_overtaken(const struct kb_group *group, const char *topic)
+char *kb_overtaken_partitions(const struct kb_transform_options *options)
 {
-	const struct kb_group_offset *at;
+	const struct kb_group *group = nullptr;
+	struct kb_groups groups;
+	char *list = nullptr;
+	struct kb_nl nl;
 
-	for (at = group->offsets; at < group->offsets + group->count; at++)
-		if (!strcmp(at->topic, topic) && at->committed >= 0 && at->committed < at->start)
-			return true;
-	return false;
+	if (kb_nl_connect(&nl))
+		return nullptr;
+	if (!kb_groups_load(&nl, options->group, true, &groups))
+		group = kb_group_find(&groups, options->group);
+	for (size_t i = 0; group && i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+		char *before = list;
+
+		if (strcmp(at->topic, options->input) || at->committed < 0 ||
+		    at->committed >= at->start)
+			continue;
+		list = kb_asprintf("%s%s%d", before ?: "", before ? "," : "", at->partition);
+		free(before);
+	}
+	kb_groups_free(&groups);
+	kb_nl_close(&nl);
+	return list;
 }
 
 struct kb_inquiry kb_inquire(const struct kb_transform_options *options)
@@ -43,7 +59,6 @@ struct kb_inquiry kb_inquire(const struct kb_transform_options *options)
 	group = err ? NULL : kb_group_find(&groups, options->group);
 	facts.is_new = err == -ENOENT;
 	facts.is_queue = group && group->share;
-	facts.overtaken = group && is_overtaken(group, options->input);
 	kb_groups_free(&groups);
 	type = kb_config_value(&nl, options->input, "message.timestamp.type");
 	facts.append_time = type && !strcmp(type, "LogAppendTime");

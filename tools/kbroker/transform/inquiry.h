@@ -11,18 +11,18 @@
  * struct kb_inquiry - the facts; all are false outside of the broker's network namespace
  * @is_new: the group does not exist
  * @is_queue: it is a share group
- * @overtaken: retention has deleted records that it has not read; a new member is not told that
  * @append_time: the timestamps of the input are the broker's
  */
 struct kb_inquiry {
 	bool is_new;
 	bool is_queue;
-	bool overtaken;
 	bool append_time;
 };
 
 /* Call this before the group is joined, and only while its broker runs. */
 struct kb_inquiry kb_inquire(const struct kb_transform_options *options);
+/* The partitions whose log start has passed the group, like "0,2", to be freed; NULL if unknown */
+char *kb_overtaken_partitions(const struct kb_transform_options *options);
 /*
  * Whether the input has unread records in a partition that no other process is known to have. A
  * partition has no owner while it moves, or while its offset is part of a transaction (X5).

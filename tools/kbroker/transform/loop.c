@@ -19,6 +19,7 @@
 #include "cli/first_error.h"
 #include "groups/hold.h"
 #include "lib/comeback.h"
+#include "lib/member.h"
 #include "transform/inquiry.h"
 #include "transform/loop.h"
 #include "transform/sift.h"
@@ -116,8 +117,32 @@ static bool is_unreadable(int err)
 	return err == -EBADMSG || err == -EFBIG || err == -EOPNOTSUPP;
 }
 
+/* The group stays before the deleted records, so every start ends here until it is reset. */
+static void stop_at_loss(struct transform *t)
+{
+	const struct kb_transform_options *options = t->options;
+	char *partitions, *hint;
+
+	kbl_member_keep_loss(t->circuit->member);
+	kb_circuit_close(t->circuit);
+	partitions = kb_overtaken_partitions(options);
+	hint = kb_asprintf("to continue without them, run "
+			   "'kbroker group reset-offsets %s --topic %s:%s --to-earliest'%s",
+			   options->group, options->input, partitions ?: "PARTITIONS",
+			   options->hold ? "" : "; --hold makes retention wait for the group");
+	finish(t, kb_fail(ENODATA, hint,
+			  "retention has deleted records of topic %s before group %s read them",
+			  options->input, options->group));
+	free(hint);
+	free(partitions);
+}
+
 static void read_failed(struct transform *t, int err)
 {
+	if (err == -EPIPE) {
+		stop_at_loss(t);
+		return;
+	}
 	if (!is_unreadable(err)) {
 		retry(t, "cannot read a batch", cause_of(err));
 		return;
@@ -165,13 +190,6 @@ static void start_failed(struct transform *t, int err)
 }
 
 /* ---- opening ---- */
-
-static void warn_of_loss(const struct kb_transform_options *options)
-{
-	kb_warn("retention has deleted records of topic %s before group %s read them%s",
-		options->input, options->group,
-		options->hold ? "" : "; --hold makes it wait for the group");
-}
 
 /* The group's offsets are restored last, so an earlier start would repeat all output. */
 static bool awaits_restore(struct transform *t)
@@ -238,8 +256,6 @@ static void open_circuit(struct transform *t)
 	/* A topic that was created again has no hold. Its records are read even if that fails. */
 	if (options->hold && t->opened)
 		kb_hold_add(options->input, options->group);
-	if (facts.overtaken)
-		warn_of_loss(options);
 	/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
 	if (facts.is_new && !t->opened)
 		kb_remark("created group %s, which starts at the oldest record of topic %s",
@@ -260,9 +276,7 @@ static int take(struct transform *t, int64_t until)
 	int ret;
 
 	while ((ret = kbroker_member_poll(member, &message, 0)) <= 0) {
-		if (ret == -EPIPE)
-			warn_of_loss(t->options);
-		else if (ret && ret != -EINTR)
+		if (ret && ret != -EINTR)
 			return ret;
 		left = until - kb_mono_ms();
 		if (kb_interrupted() || (!ret && left <= 0))

@@ -67,6 +67,7 @@ void kbroker_member_close(struct kbroker_member *member);
  *
  * Return: 1; 0 if no record arrived in time; or an error:
  * -EPIPE: retention has removed the next records; the member continues after them.
+ *	The group is told once, unless its member dies, or its transaction is aborted.
  * -ESTALE: max_poll_ms has passed; others have its partitions, and it gets new ones.
  * -EBADMSG, -EFBIG, -EOPNOTSUPP: a batch cannot be read.
  * -ENODEV: the topic was deleted, or the broker has stopped.
