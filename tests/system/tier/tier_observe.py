@@ -134,6 +134,11 @@ def lost_object():
     last = offsets("lossy").remote_lost_end - 1
     say(f"Offsets 0 to {last} of lossy/0" in findings()["tier_records_lost"][1] and
         tier_row("lossy")["LOST"] == f"0-{last}", "that names its offsets", findings())
+    done = call("broker", "status", "--check")
+    say(done.returncode == 1 and "1 has lost records" in done.stdout, "and fails the health check",
+        done.stdout)
+    kbroker("partition", "delete-records", "lossy", "0", "--offset", str(last + 1))
+    equal("until its records are deleted", call("broker", "status", "--check").returncode, 0)
 
 
 def main(service):

@@ -22,16 +22,21 @@ typedef void (*row_printer)(void *out, const char *probe, const char *target,
 static void print_partitions(const struct kb_snap *now, row_printer print, void *out)
 {
 	struct kt_try try = { .latency_us = now->took_us };
-	size_t failed = 0, i;
+	size_t failed = 0, lost = 0, i;
 
-	for (i = 0; i < now->parts_count; i++)
+	for (i = 0; i < now->parts_count; i++) {
 		failed += kb_snap_has_failed(&now->parts[i]);
+		lost += !!now->parts[i].remote.lost_end;
+	}
 	if (!kb_snap_is_running(now))
 		kt_try_end(&try, KT_TRY_FAILED, "the broker is not running");
 	else if (failed)
 		kt_try_end(&try, KT_TRY_FAILED,
 			   "%zu %s failed; 'kbroker partition list' shows which", failed,
 			   failed == 1 ? "has" : "have");
+	else if (lost)
+		kt_try_end(&try, KT_TRY_FAILED, "%zu %s lost records in the remote storage", lost,
+			   lost == 1 ? "has" : "have");
 	print(out, "partitions", "all", &try);
 }
 

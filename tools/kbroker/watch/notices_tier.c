@@ -3,7 +3,7 @@
  * Findings about tiered storage. Only a partition's leader knows the state of the store, but the
  * records that are not uploaded fill the disk of every replica.
  *
- * None of them fails a health check, because a restart of the broker would not help.
+ * Only lost records fail a health check. During the other troubles, readers and uploads just wait.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -112,7 +112,7 @@ static void check_losses(struct kb_watch *watch)
 		return;
 	if (all.count > 1)
 		snprintf(more, sizeof(more), " %zu partitions have such losses.", all.count);
-	put(watch, "tier_records_lost", KB_NOTICE_ERROR, "tier verify",
+	put(watch, "tier_records_lost", KB_NOTICE_PROBLEM, "tier verify",
 	    kb_asprintf("Offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32
 			" are missing or corrupt in the remote storage.%s",
 			all.first->remote.lost_start, all.first->remote.lost_end - 1,
