@@ -102,5 +102,19 @@ kbroker broker stop --return-within 10m
 check "a plain stop ends a pause" kbroker broker stop
 check_fails "it unmounts" "not a mountpoint" mountpoint /dev/kbroker
 check_fails "no restart is left" "none is running" kbroker broker restart
+
+if command -v strace >/dev/null; then
+	mkdir "$T_TMP/beneath"
+	mount -t tmpfs beneath "$T_TMP/beneath"
+	kbroker broker start --dir "$T_DIR" --mount "$T_TMP/beneath"
+	strace -o "$T_TMP/trace" -e trace=umount2 -e inject=umount2:delay_enter=20s:when=1 \
+		kbroker broker stop &
+	wait_for 60 grep -qs umount2 "$T_TMP/trace"
+	kbroker broker start --dir "$T_DIR" --mount "$T_TMP/beneath"
+	check "a stop meets another one that is about to unmount" kbroker broker stop
+	check "which succeeds, too" wait $!
+	check_equal "the file system beneath stays" "$(findmnt -no SOURCE "$T_TMP/beneath")" beneath
+	umount "$T_TMP/beneath"
+fi
 check "the module can be unloaded" wait_for 60 rmmod kbroker
 done_testing

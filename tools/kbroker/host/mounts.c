@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Mounting the module's file system; see mounts.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +16,8 @@
 #include "host/mount_table.h"
 #include "host/mounts.h"
 #include "kbroker.h"
+
+#define RUN_DIR		"/run/kbroker"
 
 /**
  * kb_mounts_each() - visit the kbroker mounts of this process
@@ -179,14 +183,7 @@ static int first_of(const char *source, const char *target, void *arg)
 	return 1;
 }
 
-/**
- * kb_unmount_all() - unmount the devices of a broker wherever this process sees them
- * @broker: its name
- *
- * Processes that have a device open can go on using it.
- * Return: KB_OK or KB_REFUSED (reported).
- */
-int kb_unmount_all(const char *broker)
+static int unmount_each(const char *broker)
 {
 	struct found found = { .broker = broker };
 	int err;
@@ -195,7 +192,7 @@ int kb_unmount_all(const char *broker)
 		if (umount2(found.target, UMOUNT_NOFOLLOW) &&
 		    (errno != EBUSY || umount2(found.target, MNT_DETACH | UMOUNT_NOFOLLOW))) {
 			err = errno;
-			/* Another command that waited for the same stop may have been faster. */
+			/* Another program, such as umount(8), may have been faster. */
 			if (kb_mounted(broker, found.target))
 				return kb_fail(err, NULL, "cannot unmount %s: %s", found.target,
 					       strerror(err));
@@ -207,6 +204,29 @@ int kb_unmount_all(const char *broker)
 				found.target);
 	}
 	return KB_OK;
+}
+
+/**
+ * kb_unmount_all() - unmount the devices of a broker wherever this process sees them
+ * @broker: its name
+ *
+ * Processes that have a device open can go on using it. Commands take turns, because a mount is
+ * removed by its path, which leads to the file system beneath once another command has removed it.
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_unmount_all(const char *broker)
+{
+	int lock, ret;
+
+	mkdir(RUN_DIR, 0755);
+	lock = open(RUN_DIR "/unmount.lock", O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	/* A stop must also work if /run is full or read-only. */
+	while (lock >= 0 && flock(lock, LOCK_EX) && errno == EINTR)
+		continue;
+	ret = unmount_each(broker);
+	if (lock >= 0)
+		close(lock);
+	return ret;
 }
 
 /**
