@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from backup_lib import (PLACE, all_codecs, ends_with, flip, fresh_broker, manifests, now_ms,
+from backup_lib import (PLACE, all_codecs, call, ends_with, flip, fresh_broker, manifests, now_ms,
                         write)
 from device_lib import (DIR, LINES, RECORD, kbroker, open_, record, run, topic, txn_abort,
                         txn_begin, txn_commit)
@@ -182,6 +182,24 @@ def namesakes():
     place.reads("the old one is read without a broker", numbered(0, 15), "--backup", "3")
 
 
+def twins():
+    """The records of two topics of one name differ only in a header."""
+    place, when = Place("twin"), now_ms()
+
+    def create(tenant):
+        twin = record(b"same", headers=[(b"tenant", tenant)], timestamp=when)
+        write(topic("twin"), RECORD, twin, twin)
+
+    create(b"a")
+    place.save(*YEAR)
+    kbroker("topic", "delete", "twin")
+    create(b"b")
+    equal("a restore does not take the new topic for its own work",
+          call("restore", place.path, "twin").returncode, 1)
+    trim("twin", 1)
+    place.reads("nor does a reader get the old one's records", [], error="no backup of this topic")
+
+
 def main():
     repeated_offsets()
     seams()
@@ -190,6 +208,7 @@ def main():
     gaps("plain")
     overtaken()
     first_read()
+    twins()
     namesakes()
     shutil.rmtree(PLACE)
 

@@ -2,6 +2,7 @@
 /* The records in a buffer of batches; see batches.h. */
 #include <endian.h>
 #include <errno.h>
+#include <nettle/sha2.h>
 #include <string.h>
 
 #include "backup/format/batches.h"
@@ -89,6 +90,25 @@ static int walk_batch(const struct kbr_batch *batch, const uint8_t *data, int64_
 		ret = rec.offset >= from && rec.offset < to ? visit(arg, batch, &rec) : 0;
 	kbr_unpacked_release(&unpacked);
 	return ret;
+}
+
+void kb_record_digest(const struct kbr_record *rec, uint8_t *digest)
+{
+	const int64_t numbers[] = {
+		rec->offset, rec->timestamp, rec->key ? (int64_t)rec->key_len : -1,
+		rec->value ? (int64_t)rec->value_len : -1,
+	};
+	struct sha256_ctx sha;
+
+	sha256_init(&sha);
+	sha256_update(&sha, sizeof(numbers), (const uint8_t *)numbers);
+	if (rec->key_len)
+		sha256_update(&sha, rec->key_len, rec->key);
+	if (rec->value_len)
+		sha256_update(&sha, rec->value_len, rec->value);
+	if (rec->headers_count)
+		sha256_update(&sha, rec->headers_len, rec->headers);
+	sha256_digest(&sha, SHA256_DIGEST_SIZE, digest);
 }
 
 int kb_batches_walk(const uint8_t *data, size_t len, int64_t from, int64_t to, kb_record_visit visit, void *arg)

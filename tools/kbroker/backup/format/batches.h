@@ -30,6 +30,9 @@ bool kb_headers_equal(const uint8_t *a, const uint8_t *b);
 /** kb_header_has_digest() - is @digest the SHA-256 of the header of this batch? */
 bool kb_header_has_digest(const uint8_t *header, const uint8_t *digest);
 
+/** kb_record_digest() - the SHA-256 of all that a record has, including its offset and headers */
+void kb_record_digest(const struct kbr_record *rec, uint8_t *digest);
+
 struct kb_run;
 
 /** kb_run_count_batch() - add @batch to the records and times of @run */

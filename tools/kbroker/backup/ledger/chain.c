@@ -2,7 +2,6 @@
 /* Linking extents by their records; see chain.h. */
 #include <assert.h>
 #include <errno.h>
-#include <nettle/sha2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -23,7 +22,7 @@ enum verdict { DIFFERENT, SAME, UNKNOWN };
 /* The first record at or after some offset */
 struct sample {
 	int64_t offset;			/* NO_RECORD if there is no such record */
-	uint8_t digest[KB_DIGEST_LEN];	/* covers its offset, timestamp, key and value */
+	uint8_t digest[KB_DIGEST_LEN];	/* kb_record_digest() */
 };
 
 /* The log or extent whose predecessor is sought */
@@ -38,19 +37,11 @@ struct seam {
 /* A restore changes the headers of batches, but no record. */
 static int take_sample(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec)
 {
-	const int64_t numbers[] = { rec->offset, rec->timestamp, rec->key_len, rec->value_len };
 	struct sample *sample = arg;
-	struct sha256_ctx sha;
 
 	(void)batch;
 	sample->offset = rec->offset;
-	sha256_init(&sha);
-	sha256_update(&sha, sizeof(numbers), (const uint8_t *)numbers);
-	if (rec->key_len > 0)
-		sha256_update(&sha, rec->key_len, rec->key);
-	if (rec->value_len > 0)
-		sha256_update(&sha, rec->value_len, rec->value);
-	sha256_digest(&sha, KB_DIGEST_LEN, sample->digest);
+	kb_record_digest(rec, sample->digest);
 	return 1;
 }
 

@@ -2,7 +2,6 @@
 /* The ends of the restored partitions: where --until cuts them, and whether an existing topic ends alike. */
 #include <errno.h>
 #include <inttypes.h>
-#include <nettle/sha2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -126,7 +125,7 @@ int kb_restore_find_ends(struct kb_restoring *r, struct kb_restore_target *targe
 /**
  * struct sample - a record
  * @offset: its offset; -1 if none was found
- * @digest: of its timestamp, key and value
+ * @digest: its kb_record_digest()
  */
 struct sample {
 	int64_t offset;
@@ -136,17 +135,10 @@ struct sample {
 static int take_sample(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec)
 {
 	struct sample *sample = arg;
-	struct sha256_ctx sha;
 
 	(void)batch;
 	sample->offset = rec->offset;
-	sha256_init(&sha);
-	sha256_update(&sha, sizeof(rec->timestamp), (const uint8_t *)&rec->timestamp);
-	if (rec->key_len)
-		sha256_update(&sha, rec->key_len, rec->key);
-	if (rec->value_len)
-		sha256_update(&sha, rec->value_len, rec->value);
-	sha256_digest(&sha, sizeof(sample->digest), sample->digest);
+	kb_record_digest(rec, sample->digest);
 	return 0;
 }
 
