@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "files.h"
@@ -28,28 +29,28 @@ static void format_line(const struct kbd_conf *conf, const struct kbd_generation
 	sprintf(line + TEXT_SIZE, "%08x\n", (u32)kbd_checksum(sum, line, TEXT_SIZE));
 }
 
-static bool read_line(const struct kbd_conf *conf, int file, off_t at, struct kbd_generation *gen)
+/* Returns 1, 0 if the line is missing, or a negative errno. Unless it is 1, @gen is all zeros. */
+static int read_line(const struct kbd_conf *conf, int file, off_t at, struct kbd_generation *gen)
 {
 	char line[LINE_SIZE + 1] = "", expected[LINE_SIZE + 1];
+	struct kbd_generation found = { 0 };
 	int binding;
 
-	if (pread(file, line, LINE_SIZE, at) != LINE_SIZE ||
-	    sscanf(line, "node %11d %10u %20llu %1d", &gen->id, &gen->life, &gen->value,
+	*gen = found;
+	if (TEMP_FAILURE_RETRY(pread(file, line, LINE_SIZE, at)) < 0)
+		return -errno;
+	if (sscanf(line, "node %11d %10u %20llu %1d", &found.id, &found.life, &found.value,
 		   &binding) != 4)
-		return false;
-	gen->binding = binding;
-	format_line(conf, gen, expected);
-	return !strcmp(line, expected);
+		return 0;
+	found.binding = binding;
+	format_line(conf, &found, expected);
+	if (strcmp(line, expected))
+		return 0;
+	*gen = found;
+	return 1;
 }
 
 /* In a node's own line, the flag says that its logs are behind. */
-static struct kbd_generation read_own(const struct kbd_conf *conf, int file, off_t at)
-{
-	struct kbd_generation own;
-
-	return read_line(conf, file, at, &own) ? own : (struct kbd_generation) { 0 };
-}
-
 static void format_own(const struct kbd_conf *conf, u64 value, bool flag, char line[LINE_SIZE + 1])
 {
 	const struct kbd_generation own = { .id = conf->self.id, .value = value, .binding = flag };
@@ -57,25 +58,29 @@ static void format_own(const struct kbd_conf *conf, u64 value, bool flag, char l
 	format_line(conf, &own, line);
 }
 
-u64 kbd_generation_read_logs(const struct kbd_conf *conf, bool *behind,
+int kbd_generation_read_logs(const struct kbd_conf *conf, u64 *own, bool *behind,
 			     struct kbd_generation_list *known)
 {
-	int file = kbd_opener_open(kbd_conf_promises_dir(conf), false);
-	struct kbd_generation own;
+	int file = kbd_opener_open(kbd_conf_promises_dir(conf), false), ret;
+	struct kbd_generation gen;
 	off_t at, end;
 
+	*own = 0;
 	*behind = false;
 	known->count = 0;
 	if (file < 0)
-		return 0;
-	own = read_own(conf, file, OWN_AT);
+		return file == -ENOENT ? 0 : file;
+	ret = read_line(conf, file, OWN_AT, &gen);
+	*own = gen.value;
+	*behind = gen.binding;
 	end = lseek(file, 0, SEEK_END);
-	for (at = KNOWN_AT; at < end && at < KNOWN_AT + KBD_GENERATIONS_MAX * LINE_SIZE;
-	     at += LINE_SIZE)
-		known->count += read_line(conf, file, at, &known->node[known->count]);
+	end = MIN(end, KNOWN_AT + KBD_GENERATIONS_MAX * LINE_SIZE);
+	for (at = KNOWN_AT; ret >= 0 && at < end; at += LINE_SIZE) {
+		ret = read_line(conf, file, at, &known->node[known->count]);
+		known->count += ret > 0;
+	}
 	close(file);
-	*behind = own.binding;
-	return own.value;
+	return MIN(ret, 0);
 }
 
 int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own, bool behind,
@@ -104,16 +109,18 @@ static int open_daemon(const struct kbd_conf *conf, int flags)
 	return open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
 }
 
-u64 kbd_generation_read_daemon(const struct kbd_conf *conf)
+int kbd_generation_read_daemon(const struct kbd_conf *conf, u64 *own)
 {
-	int file = open_daemon(conf, O_RDONLY);
-	u64 own;
+	int file = open_daemon(conf, O_RDONLY), ret;
+	struct kbd_generation gen;
 
+	*own = 0;
 	if (file < 0)
-		return 0;
-	own = read_own(conf, file, 0).value;
+		return errno == ENOENT ? 0 : -errno;
+	ret = read_line(conf, file, 0, &gen);
+	*own = gen.value;
 	close(file);
-	return own;
+	return MIN(ret, 0);
 }
 
 /* A power cut may lose a new file. That is harmless, because the broker's directory comes first. */

@@ -18,12 +18,17 @@
 #include <time.h>
 
 #include "daemon.h"
+#include "files.h"
 #include "generation_files.h"
 #include "generations.h"
+#include "kbrokerd/raft/opener.h"
 #include "kernel.h"
 
 /* Interval at which the generation rises, and at which the known ones are stored */
 #define STEP_MS		5000
+/* Interval at which a failed read is repeated, and the attempts before the logs can count as old */
+#define REREAD_MS	1000
+#define READS_MIN	5
 
 /* An element of KBD_A_GENERATIONS: a struct kbd_generation in network byte order */
 struct entry {
@@ -38,20 +43,24 @@ struct entry {
  * @conf: the daemon's settings
  * @known: the known generations to store, or those that were read
  * @own: the generation to store, or 0; after a read, that of the broker's directory
+ * @of_daemon: after a read, the generation of the daemon's directory
  * @behind: as in &struct kbd_generations; stored and read with @own
  * @incarnation: the start of the broker for which the directory is read
  * @first: @own is the first generation since the broker has started
- * @err: result of the write to the broker's directory
+ * @err: result of the read or the write in the broker's directory
+ * @daemon_err: result of the read in the daemon's directory
  */
 struct job {
 	uv_work_t work;
 	const struct kbd_conf *conf;
 	struct kbd_generation_list known;
 	u64 own;
+	u64 of_daemon;
 	bool behind;
 	u8 incarnation[KBD_UUID_SIZE];
 	bool first;
 	int err;
+	int daemon_err;
 };
 
 /**
@@ -61,6 +70,9 @@ struct job {
  * @of_logs: the generation in the broker's directory, or 0
  * @of_daemon: the generation in the daemon's directory, or 0
  * @incarnation: the start of the broker at which @of_logs was read
+ * @failed_reads: number of reads in a row that have failed; 0 once they are given up
+ * @read_ms: when the last read has ended
+ * @assumed_old: the reads were given up, and the generation has not risen
  * @restored: both directories were older than the cluster knew, and the generation has not risen
  * @behind: the broker's directory was an old copy, and not all of its replicas have caught up yet
  * @announced: the log says that the broker's directory is an old copy
@@ -77,6 +89,9 @@ struct kbd_generations {
 	u64 of_logs;
 	u64 of_daemon;
 	u8 incarnation[KBD_UUID_SIZE];
+	unsigned int failed_reads;
+	u64 read_ms;
+	bool assumed_old;
 	bool restored;
 	bool behind;
 	bool announced;
@@ -147,7 +162,7 @@ static bool is_behind(const struct kbd_generations *gens)
 {
 	const struct kbd_identity *self = &gens->daemon->conf.self;
 	const struct kbd_generation *known = find(gens, self->id);
-	bool only_logs_lack_one = !gens->of_logs && gens->of_daemon;
+	bool only_logs_lack_one = !gens->of_logs && gens->of_daemon && !gens->failed_reads;
 
 	return known && known->life == self->life && !only_logs_lack_one &&
 	       known->value > MAX(gens->of_logs, gens->of_daemon);
@@ -203,6 +218,8 @@ bool kbd_generations_must_rejoin(const struct kbd_generations *gens)
 /* A directory without a generation is new, or has lost the file; unless the daemon's is old too. */
 static bool logs_are_old(const struct kbd_generations *gens)
 {
+	if (gens->assumed_old)
+		return true;
 	if (!gens->of_logs)
 		return gens->restored;
 	return gens->of_logs < MAX(gens->of_daemon, known_of_self(gens));
@@ -220,7 +237,16 @@ static void read_files(uv_work_t *work)
 {
 	struct job *job = &((struct kbd_generations *)work->data)->job;
 
-	job->own = kbd_generation_read_logs(job->conf, &job->behind, &job->known);
+	job->err = kbd_generation_read_logs(job->conf, &job->own, &job->behind, &job->known);
+	job->daemon_err = kbd_generation_read_daemon(job->conf, &job->of_daemon);
+}
+
+static void report_failed_read(const struct job *job)
+{
+	kbd_log_rarely("cannot read %s/%s (%s), so this node may be an old copy: %s",
+		       job->err ? kbd_conf_promises_dir(job->conf) : job->conf->dir,
+		       job->err ? KBD_PROMISE_LOG_FILE : KBD_GENERATION_FILE,
+		       strerror(-(job->err ?: job->daemon_err)), "see OLD COPIES in kbrokerd(8)");
 }
 
 static void files_read(uv_work_t *work, int status)
@@ -230,13 +256,56 @@ static void files_read(uv_work_t *work, int status)
 
 	(void)status;
 	gens->busy = false;
+	gens->read_ms = now_ms(gens);
+	gens->failed_reads = gens->job.err || gens->job.daemon_err ? gens->failed_reads + 1 : 0;
+	if (gens->failed_reads)
+		report_failed_read(&gens->job);
+	gens->assumed_old = false;
 	gens->of_logs = gens->job.own;
+	gens->of_daemon = MAX(gens->of_daemon, gens->job.of_daemon);
 	gens->behind = gens->job.behind;
 	gens->risen_ms = 0;
 	gens->announced = false;
 	memcpy(gens->incarnation, gens->job.incarnation, KBD_UUID_SIZE);
 	for (i = 0; i < gens->job.known.count; i++)
 		learn(gens, &gens->job.known.node[i]);
+	gens->daemon->news = true;
+}
+
+/* Whether each partition with a replica on this node has an in-sync replica on another one */
+static bool is_dispensable(struct kbd_daemon *daemon)
+{
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	const struct kbd_partition *part;
+	s32 self = daemon->conf.self.id;
+	const char *address;
+	unsigned int t, p;
+
+	if (!daemon->raft || !kbd_daemon_is_usable(daemon) ||
+	    kbd_raft_leader(daemon->raft, &address) < 0)
+		return false;
+	for (t = 0; t < state->topics; t++) {
+		for (p = 0; p < state->by_name[t]->partitions; p++) {
+			part = &state->by_name[t]->partition[p];
+			if (kbd_set_has(&part->replicas, self) &&
+			    part->isr.count == kbd_set_has(&part->isr, self))
+				return false;
+		}
+	}
+	return true;
+}
+
+/* A file may stay unreadable. Logs that count as old cost only the time in which they catch up. */
+static void read_again(struct kbd_generations *gens)
+{
+	if (gens->busy || now_ms(gens) - gens->read_ms < REREAD_MS)
+		return;
+	if (gens->failed_reads < READS_MIN || !is_dispensable(gens->daemon)) {
+		start_job(gens, read_files, files_read);
+		return;
+	}
+	gens->failed_reads = 0;
+	gens->assumed_old = true;
 	gens->daemon->news = true;
 }
 
@@ -250,11 +319,14 @@ int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kerne
 		}
 		return -EAGAIN;
 	}
+	if (gens->failed_reads)
+		return -EAGAIN;
 	kernel->outdated = logs_are_old(gens);
 	gens->behind |= kernel->outdated;
 	kernel->restored = gens->behind;
 	if (kernel->outdated && !gens->announced)
-		kbd_log("the broker's directory is an old copy, so its replicas must catch up before they can lead");
+		kbd_log("the broker's directory %s an old copy, so its replicas must catch up %s",
+			gens->assumed_old ? "may be" : "is", "before they can lead");
 	gens->announced = kernel->outdated;
 	return 0;
 }
@@ -295,6 +367,7 @@ static void files_written(uv_work_t *work, int status)
 	gens->of_logs = gens->job.own;
 	gens->of_daemon = gens->job.own;
 	gens->restored = false;
+	gens->assumed_old = false;
 	if (gens->job.first && !gens->daemon->stopping)
 		publish(gens);
 }
@@ -361,8 +434,8 @@ static void rise(struct kbd_generations *gens)
 	bool is_due = !gens->risen_ms || now_ms(gens) - gens->risen_ms >= STEP_MS;
 	struct timespec wall;
 
-	if (gens->busy || !is_due || !gens->daemon->raft || kbd_generations_must_rejoin(gens) ||
-	    !broker_is_settled(gens))
+	if (gens->busy || gens->failed_reads || !is_due || !gens->daemon->raft ||
+	    kbd_generations_must_rejoin(gens) || !broker_is_settled(gens))
 		return;
 	clock_gettime(CLOCK_REALTIME, &wall);
 	gens->job.first = !gens->risen_ms;
@@ -379,6 +452,10 @@ void kbd_generations_tick(struct kbd_generations *gens)
 	const char *address;
 	bool is_overdue;
 
+	if (gens->failed_reads) {
+		read_again(gens);
+		return;
+	}
 	/*
 	 * After a start, the Raft connections have brought what the cluster knows. Later the
 	 * machine may have gone back to a snapshot of its memory, so only a fresh report lets the
@@ -476,7 +553,6 @@ struct kbd_generations *kbd_generations_new(struct kbd_daemon *daemon)
 	gens->daemon = daemon;
 	gens->job.conf = &daemon->conf;
 	gens->job.work.data = gens;
-	gens->of_daemon = kbd_generation_read_daemon(&daemon->conf);
 	read_files(&gens->job.work);
 	files_read(&gens->job.work, 0);
 	gens->unsaved = false;

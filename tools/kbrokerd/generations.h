@@ -19,6 +19,8 @@
  *	- A daemon learns what a peer knows of it before it gets a Raft message from that peer.
  *	- The generation rises only after the cluster has had its say and the broker is registered.
  *	  So the evidence survives restarts until the controller has acted on it.
+ *	- While a file cannot be read, nothing is stored and the broker is not registered. If that
+ *	  lasts, and other nodes have all its records, its logs count as old.
  *
  * A generation is at least the time of day. A copy that has run on unnoticed therefore overtakes
  * the original, and is left to the checks for another history (outcast.h).

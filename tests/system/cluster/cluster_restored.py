@@ -4,6 +4,7 @@
 """Nodes come back from old copies of their disks. No acknowledged record is lost unless the
 operator gives up the node that has it, with the command that the status names.
 """
+import contextlib
 import json
 import os
 import shutil
@@ -77,6 +78,16 @@ def let_generation_pass(node, witness):
         return any(int(words[3]) > now for words in lines)
 
     wait_for(known)
+
+
+@contextlib.contextmanager
+def unreadable_generation(node):
+    """The daemon follows no link."""
+    path = f"{node.dir}/.kbrokerd"
+    os.rename(path, f"{path}.away")
+    os.symlink(f"{path}.away", path)
+    yield
+    os.rename(f"{path}.away", path)
 
 
 def stays_leaderless(nodes, topic):
@@ -171,7 +182,7 @@ def snapshot_that_nobody_knows(nodes):
 
 
 def old_logs_alone(nodes):
-    """Only the broker's disk is restored, so the daemons have a majority."""
+    """Only the broker's disk is restored, so the daemons have a majority. A first read fails."""
     one, two, three = nodes
     one.place("logs", 3, 1, 2)
     one.place("single", 3)
@@ -183,7 +194,10 @@ def old_logs_alone(nodes):
         one.write(topic, "b")
     write_without_two(nodes, "logs", stop)
     restore("old", three.dir)
-    start(three, two)
+    with unreadable_generation(three):
+        start(three, two)
+        wait_for(lambda: two.alive() == {2, 3} or
+                 "cannot read" in three.daemon_log() and two.alive() == {2})
     wait_for(lambda: two.alive() == {2, 3})
     say(stays_leaderless([two, three], "logs"), "old logs beside a current daemon do not lead")
     eligible = json.loads(two.run("replica", "list", "logs", "--json"))[0]["elr"]
@@ -212,6 +226,11 @@ def restored_beside_majority(nodes):
     start(*nodes)
     say(healed(nodes, "beside") and comes_true(lambda: len(one.values("beside") or ()) == 1),
         "a power cut of all is not taken for a restore")
+    lose(three)
+    with unreadable_generation(three):
+        start(three)
+        say(comes_true(lambda: "directory may be an old copy" in three.daemon_log()) and
+            healed(nodes, "beside"), "a node whose generation stays unreadable catches up")
 
 
 def moved_directory(nodes):

@@ -62,7 +62,8 @@ static int open_file(const char *path, bool create)
 
 	if (dir < 0)
 		return -err;
-	file = openat(dir, KBD_PROMISE_LOG_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	file = openat(dir, KBD_PROMISE_LOG_FILE, (create ? O_RDWR : O_RDONLY) | O_NOFOLLOW |
+		      O_CLOEXEC);
 	if (file < 0 && errno == ENOENT && create)
 		file = create_file(dir);
 	err = errno;

@@ -26,9 +26,9 @@
 int kbd_opener_add(const char *dir);
 
 /**
- * kbd_opener_open() - open the file for reading and writing; any thread may call this
+ * kbd_opener_open() - open the file; any thread may call this
  * @dir: the file's directory; used only if kbd_opener_add() was not called
- * @create: create it if the directory is a broker's or a daemon's
+ * @create: open it for writing too, and create it if the directory is a broker's or a daemon's
  *
  * Return: a descriptor or a negative errno.
  */
