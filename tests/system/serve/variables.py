@@ -9,7 +9,7 @@ from pathlib import Path
 import tls_lib as tls
 from sasl_lib import try_login
 from serve_clients import advertised, connect, kcat
-from serve_lib import Broker, Launcher, call, ends, run, write
+from serve_lib import Broker, Launcher, call, ends, is_open, run, sh, write
 from tap import equal, say
 
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -75,6 +75,35 @@ def apache():
             "an existing disk keeps its id, and says so", found, broker.said())
         say('"a" with 3 partitions' in found and
             "compact" in broker.sh("kbroker topic describe b"), "the topics are created", found)
+
+
+def apaches_file():
+    sh("mount", "-t", "tmpfs", "mounted", "/mnt")
+    file = Path("/mnt/shared/config/server.properties")
+    file.parent.mkdir(parents=True)
+    file.write_text("listeners=PLAINTEXT://127.0.0.1:9092\nadvertised.listeners=PLAINTEXT://a:1\n"
+                    "num.partitions=1\nlog.retention.hours=168\noffsets.retention.minutes=90\n")
+    variables = env({"ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092", "NUM_PARTITIONS": 3,
+                     "LOG_RETENTION_MS": -1, "OFFSETS_RETENTION_MINUTES": 60})
+    names = "num.partitions", "log.retention.ms", "offsets.retention.minutes"
+    with Broker("-d", "mounted", "-c", file, env=variables) as broker:
+        equal("variables override the file of Apache's image",
+              [*map(configs(broker).get, names), *advertised(connect(9092))],
+              ["3", "-1", "60", "localhost:9092"])
+    mark = Path("mounted/variables")
+    say(mark.read_text(), "the directory notes that they always have")
+    mark.write_text("")
+    with Broker("-d", "mounted", "-c", file, env=variables) as broker:
+        equal("on an older disk they do not shorten its retention",
+              [*map(configs(broker).get, names)], ["3", "-1", "90"])
+        say("KAFKA_OFFSETS_RETENTION_MINUTES is about keeping records" in broker.said(),
+            "which causes a warning", broker.said())
+    file.write_text("listeners=PLAINTEXT://127.0.0.1:9092\nallow.everyone.if.no.acl.found=false\n")
+    with Broker("-d", "mounted", "-c", file, env=env({
+            "LISTENERS": "PLAINTEXT://:9093", "ALLOW_EVERYONE_IF_NO_ACL_FOUND": "true"})) as broker:
+        equal("nor do they replace its listeners or its security",
+              [configs(broker).get("allow.everyone.if.no.acl.found"), is_open(9092), is_open(9093)],
+              ["false", True, False])
 
 
 def confluent():
@@ -298,5 +327,5 @@ def log_dirs_in_memory():
 
 
 tls.make_certificates()
-run(apache, confluent, bitnami, refusals, applications, typos, announced_users, older_disk,
-    removed, removed_unit, removed_retention, log_dirs_in_memory)
+run(apache, apaches_file, confluent, bitnami, refusals, applications, typos, announced_users,
+    older_disk, removed, removed_unit, removed_retention, log_dirs_in_memory)

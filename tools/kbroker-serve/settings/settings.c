@@ -2,6 +2,7 @@
 /* The precedence of options, the file and variables; see settings.h. */
 #include <ctype.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,6 +26,8 @@
 /* The defaults of these configs could lose records that the user wants to keep. */
 #define KEEP_RECORDS	"*retention* log.cleanup.policy log.cleaner.enable *.compaction.lag.ms " \
 			"min.insync.replicas remote.*"
+#define RETENTIONS	"*retention.ms *retention.minutes *retention.hours *retention.bytes"
+#define APACHES_FILE	"/mnt/shared/config/server.properties"
 
 static const struct kb_property *find(const struct kb_server_file *file, const char *name)
 {
@@ -109,17 +112,82 @@ static bool is_invalid(const struct kb_property *prop)
 	       (!kb_file_has_type(prop->name, prop->value) || kb_file_has_placeholder(prop->value));
 }
 
+/* Returns a retention in bytes or milliseconds, or NAN if it is no plain number. */
+static double retention_of(const struct kb_property *prop)
+{
+	char *end;
+	double value = strtoll(prop->value, &end, 10);
+
+	if (*end || end == prop->value)
+		return NAN;
+	if (value == -1)
+		return INFINITY;
+	return value * (ks_matches_any("*.hours", prop->name) ? 3600000 :
+			ks_matches_any("*.minutes", prop->name) ? 60000 : 1);
+}
+
+static bool may_be_less_safe(const struct kb_property *variable, const struct kb_property *line)
+{
+	if (ks_matches_any(RETENTIONS, line->name) && retention_of(variable) >= retention_of(line))
+		return false;
+	return !is_dispensable(line->name) || is_of_addresses(line->name);
+}
+
+/*
+ * Removes the lines of Apache's file that the variable @prop overrides. As in Kafka, a finer unit
+ * wins wherever it is set. A disk that has run with a line keeps it if it guards records or access.
+ */
+static void displace_lines(struct ks_settings *settings, const struct kb_property *prop)
+{
+	bool is_free = ks_variables_always_won(settings->plan);
+	struct kb_properties *props = &settings->file.props;
+
+	for (size_t i = props->count; i--;) {
+		const struct kb_property *line = &props->list[i];
+
+		if (!line->origin && is_same(line->name, prop->name) &&
+		    !kb_config_is_finer(line->name, prop->name) &&
+		    (is_free || !may_be_less_safe(prop, line)))
+			kb_properties_remove(props, line);
+	}
+}
+
+/* The addresses of Apache's file and of the variables complete each other, so @all gets both. */
+static void merge_addresses(struct kb_server_file *file, struct kb_server_file *all)
+{
+	bool has_address = false;
+
+	for (size_t i = 0; i < all->props.count; i++)
+		has_address |= is_of_addresses(all->props.list[i].name);
+	for (size_t i = file->props.count; has_address && i--;) {
+		const struct kb_property *line = &file->props.list[i];
+
+		if (line->origin || !is_of_addresses(line->name))
+			continue;
+		if (!find(all, line->name))
+			kb_server_file_add(all, line->name, line->value, APACHES_FILE);
+		kb_properties_remove(&file->props, line);
+	}
+}
+
 static void take_variable(struct ks_settings *settings, const struct kb_property *prop, bool listen)
 {
-	const char *config = kb_file_token_config(prop->name) ?: prop->name;
-	const char *other = overriding(&settings->file, prop->name);
+	const char *config = kb_file_token_config(prop->name) ?: prop->name, *other;
 
 	if (!listen && is_of_addresses(prop->name)) {
 		ks_variables_unused(prop->origin);
-	} else if (is_dispensable(config) && is_invalid(prop)) {
+		return;
+	}
+	if (is_dispensable(config) && is_invalid(prop)) {
 		kb_remark("%s: '%s' is not a valid value of %s", prop->origin, prop->value, config);
 		ks_variables_unused(prop->origin);
-	} else if (!other) {
+		return;
+	}
+	/* The default of an image has the name of a variable that is not set. */
+	if (settings->is_apaches && getenv(prop->origin))
+		displace_lines(settings, prop);
+	other = overriding(&settings->file, prop->name);
+	if (!other) {
 		kb_server_file_add(&settings->file, prop->name, prop->value, prop->origin);
 		if (kb_file_is_config(config)) {
 			ks_control_set("variable", "%s", config);
@@ -128,23 +196,32 @@ static void take_variable(struct ks_settings *settings, const struct kb_property
 				ks_control_set("dispensable", "%s", config);
 		}
 	} else if (strcasecmp(other, prop->value)) {
-		if (ks_security_is_about(prop->name))
+		if (!is_dispensable(prop->name))
 			kb_warn_hint("set it in only one of them",
-				     "%s is about security, but an option or the file overrides it",
-				     prop->origin);
+				     "%s is about %s, but an option or the file overrides it",
+				     prop->origin, ks_security_is_about(prop->name) ?
+				     "security" : "keeping records");
 		ks_variables_unused(prop->origin);
 	}
 }
 
 static int take_variables(struct ks_settings *settings)
 {
-	bool listen = !kb_opt_has("listener") && !find(&settings->file, "listeners");
 	const struct kb_property *listeners;
 	struct kb_server_file all = { 0 };
 	int ret = ks_variables_read(settings->plan, &all);
+	const char *word;
+	bool listen;
 
 	if (ret != KB_OK || !all.props.count)
 		return ret;
+	/* The file's own path has its links resolved. */
+	for (size_t i = 0; (word = kb_opt_nth("config", i)); i++)
+		settings->is_apaches |= !strcmp(word, APACHES_FILE);
+	if (settings->is_apaches && !kb_opt_has("listener") &&
+	    ks_variables_always_won(settings->plan))
+		merge_addresses(&settings->file, &all);
+	listen = !kb_opt_has("listener") && !find(&settings->file, "listeners");
 	ret = ks_images_translate(&all, settings->bind, settings->plan->cluster.host);
 	if (ret != KB_OK)
 		return ret;

@@ -39,6 +39,7 @@ struct ks_guards {
  * @rack_origin: the one of these two that has given @rack
  * @users: the directory of --users, or NULL
  * @file: all settings
+ * @is_apaches: the file is where Apache's image has it, so variables override its lines
  * @has_variable_listeners: the listeners are those of variables
  * @replaced: the variable whose listeners an option or the file has replaced, or NULL
  * @asked: the guards of the listeners of that variable
@@ -50,6 +51,7 @@ struct ks_settings {
 	const char *rack_origin;
 	const char *users;
 	struct kb_server_file file;
+	bool is_apaches;
 	bool has_variable_listeners;
 	const char *replaced;
 	struct ks_guards asked;

@@ -7,6 +7,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/text.h"
@@ -18,6 +19,8 @@
 #define BITNAMI		"KAFKA_CFG_"
 /* A data directory has this file if its disk takes variables. */
 #define MARK		"variables"
+/* It is empty if Apache's file may have overridden them on that disk. */
+#define MARK_TEXT	"over the file\n"
 
 /* Kubernetes sets these for each service whose name begins with "kafka". */
 #define SERVICE_LINKS	"*_SERVICE_HOST *_SERVICE_PORT *_SERVICE_PORT_* *_PORT_[0-9]*_TCP* " \
@@ -185,6 +188,14 @@ static bool has_file(const struct ks_plan *plan, const char *name)
 	return !plan->temporary && !access(kb_asprintf("%s/%s", plan->data, name), F_OK);
 }
 
+bool ks_variables_always_won(const struct ks_plan *plan)
+{
+	struct stat st;
+
+	return !has_file(plan, "disk") ||
+	       (!stat(kb_asprintf("%s/" MARK, plan->data), &st) && st.st_size);
+}
+
 int ks_variables_read(const struct ks_plan *plan, struct kb_server_file *all)
 {
 	const char *mode = clean(getenv(SWITCH) ?: "");
@@ -220,14 +231,16 @@ int ks_variables_read(const struct ks_plan *plan, struct kb_server_file *all)
 /* The mark precedes a new disk, so that no kill leaves a disk that drops its variables. */
 int ks_variables_mark(const struct ks_plan *plan, int dir)
 {
-	int fd, err;
+	bool is_new = !has_file(plan, "disk");
+	int fd, err = 0;
 
-	if (!are_taken && !has_file(plan, "disk"))
+	if (is_new && !plan->temporary)
 		unlinkat(dir, MARK, 0);
 	if (!are_taken || plan->temporary || has_file(plan, MARK))
 		return KB_OK;
 	fd = openat(dir, MARK, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-	err = fd < 0 || fsync(fd) || fsync(dir) ? errno : 0;
+	if (fd < 0 || (is_new && dprintf(fd, MARK_TEXT) < 0) || fsync(fd) || fsync(dir))
+		err = errno;
 	close(fd);
 	if (err)
 		return kb_fail(err, NULL, "cannot create %s/" MARK ": %s", plan->data,

@@ -12,6 +12,9 @@ int ks_variables_read(const struct ks_plan *plan, struct kb_server_file *all);
 /** ks_variables_mark() - note in the locked data directory @dir whether its disk takes variables */
 int ks_variables_mark(const struct ks_plan *plan, int dir);
 
+/** ks_variables_always_won() - whether variables have always overridden Apache's file here */
+bool ks_variables_always_won(const struct ks_plan *plan);
+
 /** ks_variables_is_brokers() - whether @variable has Bitnami's prefix, which no client uses */
 bool ks_variables_is_brokers(const char *variable);
 
