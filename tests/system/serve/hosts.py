@@ -104,6 +104,22 @@ def stop_with_delay(node, other):
     node.launcher.crash()
 
 
+def corrupt_founder(node):
+    """Unlike the other nodes, it has no stored address to join through."""
+    node.launcher.end(signal.SIGTERM)
+    node.start("--no-broker")
+    node.ready()
+    ends("the founder's log is corrupted", node.exec("bash", "-ec", """
+        cd /var/lib/kbroker/daemon1/raft
+        for file in [0-9]*-[0-9]* open-*; do
+            [ ! -s "$file" ] || printf XX | dd of="$file" bs=1 seek=60 conv=notrunc
+        done"""), 0, "")
+    node.launcher.end(signal.SIGTERM)
+    node.start().says("waits for one")
+    node.ready()
+    wait_until_whole(node)
+
+
 def life():
     token = new_token()
     nodes = one, two, three = [Node(n, token, "--cluster-tls", "--topic", "t") for n in (1, 2, 3)]
@@ -148,6 +164,7 @@ def life():
     two.start()
     two.ready()
     wait_until_whole(one)
+    corrupt_founder(one)
     for node in nodes:
         node.launcher.crash()
 

@@ -4,8 +4,9 @@ import re
 
 from serve_clients import kcat
 from serve_hosts import new_token
-from serve_lib import Broker, Launcher, call, ends, run, write
+from serve_lib import PATIENCE, Broker, Launcher, call, ends, run, write
 from tap import equal, say
+from waits import comes_true
 
 # Without these files, the command behaves as in version 0.6.0.
 UNGUARDED = "rm -f /run/kbroker-guest.*"
@@ -114,6 +115,11 @@ def nodes():
         ends("init names the launcher's options", call("cluster", "init"), 1, "--join.*--nodes")
         ends("a dry run is no change", call("cluster", "leave", "--dry-run"), 1,
              "has 3 replicas")
+        call("node", "stop", 1)
+        broker.sh("rm -r /var/lib/kbroker/daemon1/raft")
+        ends("the founder starts without its daemon's log", call("node", "start", 1), 0, "")
+        say(comes_true(lambda: not call("cluster", "status", "--check")[0], PATIENCE),
+            "and joins again")
         call("node", "stop", 3)
         say("Broker 3 is not active. Start it.\n" in advises_well(broker, "cluster", "status"),
             "it keeps the other advice")

@@ -172,7 +172,7 @@ static void start(int node)
 		must_run_silently(AT(node, "broker", "stop", "--now"));
 	if (!is_running(node))
 		nodes_start_broker(node);
-	must_run_silently(AT(node, "cluster", "start"));
+	must_start_daemon(AT(node, "cluster", "start"), true);
 	unlink(MARK(node));
 }
 

@@ -40,6 +40,7 @@ int run(char *const argv[]);
 int run_captured(char *const argv[], char **output);
 void must_run(char *const argv[]);
 void must_run_silently(char *const argv[]);
+void must_start_daemon(char *const argv[], bool silently);
 void make_dirs(const char *path);
 void mount_at(const char *source, const char *path, const char *type, unsigned long flags,
 	      const char *options);

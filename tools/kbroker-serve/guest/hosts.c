@@ -413,18 +413,19 @@ static void start_member(void)
 	if (setting("rack"))
 		store_rack();
 	if (exists(DAEMON "/joining")) {
-		must_run_silently(KBROKER("cluster", "start"));
+		must_start_daemon(KBROKER("cluster", "start"), true);
 		stop_both();
 	}
 	if (strcmp(stored(DAEMON "/daemon.conf", "advertised"), peers_own_address())) {
-		must_run(KBROKER("cluster", "address", "--no-wait", peers_own_address()));
+		must_start_daemon(KBROKER("cluster", "address", "--no-wait", peers_own_address()),
+				  false);
 		stop_both();
 	}
 	must_run(KBROKER("broker", "start", "--quiet", "--dir", LOGS, "--daemon-dir", DAEMON));
 	equip_broker();
 	if (exists(FORMED))
 		open_ports(true);
-	must_run(KBROKER("cluster", "start", "--no-broker"));
+	must_start_daemon(KBROKER("cluster", "start", "--no-broker"), false);
 }
 
 /* A daemon becomes a voter as soon as it has stored the cluster's log. */

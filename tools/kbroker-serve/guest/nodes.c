@@ -68,7 +68,7 @@ void nodes_start_broker(int node)
 void nodes_start_member(int node)
 {
 	nodes_start_broker(node);
-	must_run_silently(AT(node, "cluster", "start"));
+	must_start_daemon(AT(node, "cluster", "start"), true);
 }
 
 /* A new cluster has no partitions to lead yet. */

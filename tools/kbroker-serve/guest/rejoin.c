@@ -80,7 +80,8 @@ static void move_back(int node)
 	warnx("node %d gets the addresses of --nodes again", node);
 	for (int other = 1; other <= nodes; other++)
 		ks_word(&all, "%d=%s", other, ADDRESS(other));
-	must_run_silently(AS_LAUNCHER(joined(AT(node, "cluster", "address"), ks_words(&all))));
+	must_start_daemon(AS_LAUNCHER(joined(AT(node, "cluster", "address"), ks_words(&all))),
+			  true);
 	stop_node(node);
 }
 

@@ -124,6 +124,22 @@ void must_run_silently(char *const argv[])
 	exit_if_failed(argv[0], status);
 }
 
+/*
+ * Runs a command that starts a node's daemon. It also fails if the daemon runs, and waits for a
+ * member to connect because its log is unusable. Such a node heals only if it keeps running.
+ */
+void must_start_daemon(char *const argv[], bool silently)
+{
+	char *output;
+	int status = run_captured(argv, &output);
+
+	if (status || !silently)
+		fputs(output, stderr);
+	if (!strstr(output, "is running, but cannot use its log"))
+		exit_if_failed(argv[0], status);
+	free(output);
+}
+
 void make_dirs(const char *path)
 {
 	char *copy = TEXT("%s/", path);
