@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """An acknowledgement follows a sync on the host, and a failure there ends the broker."""
 import contextlib
+import os
 import re
+from pathlib import Path
 
 from serve_clients import Ledger
 from serve_disk import JOURNAL_SYNCS, synchronous, without_dsync
@@ -74,12 +76,32 @@ def order():
               set(re.findall(r"SYNC_FILE_RANGE_(\w+)", trace.read_text())), {"WRITE"})
 
 
+def is_read_only(process, fd):
+    flags = re.search(r"flags:\s*(\d+)", Path(f"/proc/{process}/fdinfo/{fd}").read_text())[1]
+    return (int(flags, 8) & os.O_ACCMODE == os.O_RDONLY and
+            os.readlink(f"/proc/{process}/fd/{fd}").endswith("/disk"))
+
+
 def without_fua():
     sh("mount", "-t", "tmpfs", "-o", f"uid={UID}", "memory", directory("memory"))
     with Broker("--data", "memory/data", "--topic", "t") as broker:
         warm_up(broker, Ledger(SMALL))
         equal("on other file systems each record gets a flush", syncs(broker, Ledger(SMALL), 10),
               {"flush"})
+        writer, process = Ledger(SMALL), broker.child("disk")
+        with traced(broker, "-e", "trace=fdatasync", threads="ubd-flush") as trace:
+            writer.write()
+        synced = re.findall(r"fdatasync\((\d+)", trace.read_text())
+        say(any(is_read_only(process, fd) for fd in synced),
+            "also through a descriptor from which no write can take an error, as on NFS", synced)
+    broker = Broker("--data", "memory/data")
+    with traced(broker, "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EDQUOT:when=2",
+                threads="ubd-flush"):
+        with contextlib.suppress(EOFError, ConnectionError):
+            writer = Ledger(SMALL)
+            while not writer.write():
+                pass
+        ends("an error there ends the broker", broker.end(), 1, "quota")
 
 
 def control():

@@ -288,6 +288,20 @@ static void open_barrier(struct ks_disk *disk)
 			     strerror(errno));
 }
 
+/*
+ * NFS drops cached writes that its server refuses, and reports that once for each open(). The next
+ * write can take the report, and is repeated as if the error were its own. A descriptor on which
+ * nothing is written still gets the error. As it is read-only, a barrier's daily write just fails.
+ */
+static int open_for_errors(struct ks_disk *disk)
+{
+	char path[32];
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", disk->fd);
+	disk->barrier = open(path, O_RDONLY | O_CLOEXEC);
+	return disk->barrier < 0 ? cannot(disk, "open") : KB_OK;
+}
+
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 {
 	struct statfs fs;
@@ -310,7 +324,9 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 		return ret;
 	if (needs_barrier(disk->fd))
 		open_barrier(disk);
-	else if (plan->machine == KS_USER_MODE && can_write_directly(disk->fd))
+	else if (!can_write_directly(disk->fd))
+		return open_for_errors(disk);
+	else if (plan->machine == KS_USER_MODE)
 		open_direct(disk);
 	return KB_OK;
 }

@@ -21,7 +21,7 @@
  * @fd: the file, which is locked
  * @direct: the same file with O_DIRECT and O_DSYNC, for the kernel's writes with FUA
  * @direct_count: their number; without any, the disk offers no FUA
- * @barrier: a small file that is synced after each sync of the disk, or -1
+ * @barrier: is synced after each sync of the disk: a small file, the disk for reading, or -1
  * @size: its size
  * @punches_at_once: a discard is not divided into small steps
  * @is_new: it is "disk.new"
