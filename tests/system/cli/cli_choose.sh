@@ -50,6 +50,32 @@ put two "c:last" -p 1 --timestamp -3h
 check_equal "timestamps decide between partitions, offsets within one" "$(get two --latest)" "a=new c=last "
 check "the command reports such keys" grep -q 'in several partitions (2)' "$T_TMP/err"
 
+# --- tombstones follow their keys ------------------------------------------------
+# keys TOPIC: the keys with a value in each partition, as compaction leaves them
+keys() { for p in 0 1 2 3; do get "$1" --latest -p $p; done; }
+has_early() { [ -n "$(get strays -e -k early)" ]; }
+topic_create strays --partitions 3 --config cleanup.policy=compact
+put strays "a:1 b:1 c:1 d:1" --partitioner crc32 -z lz4
+put strays "e:1 f:1 g:1"
+put strays "a:2 kept:2" -p 1
+kbroker topic alter strays --partitions 4 >/dev/null
+put strays "a: b: c: d: e: f: g:" -Z --json >"$T_TMP/summary"
+check "only the input's records are counted" grep -q '"safe": *7,' "$T_TMP/summary"
+check_equal "tombstones reach the values of any partitioner" "$(keys strays)" "kept=2 "
+check_equal "--latest has no doubt" "$(get strays --latest; cat "$T_TMP/err")" "kept=2 "
+put strays "usual:1 usual:" -Z
+check_equal "other partitions get none" "$(get strays -e -k usual)" "usual=1 usual= "
+for p in 0 1 2 3; do put strays "back:old" -p $p --timestamp -2h; done
+put strays "back: back:new" -Z --timestamp -1h
+check_equal "a value follows its tombstones at once" "$(get strays --latest -k back)" "back=new "
+{
+	echo early:
+	wait_for 60 has_early
+	for p in 0 1 2 3; do put strays "late:1" -p $p; done
+	echo late:
+} | kbroker produce strays -K : -Z
+check_equal "a running command finds new values" "$(keys strays | grep -c late)" 0
+
 topic_create many --partitions 1
 seq 3000 | sed 's/.*/same:&/' | kbroker produce many -K : -z lz4
 check_equal "replaced values take no memory" "$(get many --latest --max-memory 1k)" "same=3000 "

@@ -69,12 +69,13 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 		/* The results of different partitions do not come in the order of the input. */
 		if (!p->error || (int32_t)((uintptr_t)d->opaque - p->error_tag) < 0) {
 			p->error_partition = d->partition;
-			p->error_tag = (uintptr_t)d->opaque;
+			p->error_tag = (uintptr_t)d->opaque & ~KB_PRODUCE_COPY;
 			p->error = -d->error;
 		}
 		return;
 	}
-	atomic_fetch_add_explicit(&p->safe, 1, memory_order_relaxed);
+	if (!((uintptr_t)d->opaque & KB_PRODUCE_COPY))
+		atomic_fetch_add_explicit(&p->safe, 1, memory_order_relaxed);
 	range = range_of(p, (uint32_t)d->partition);
 	if (!range->records++)
 		range->first = d->offset;
@@ -557,6 +558,7 @@ out:
 	if (ret != KB_OK && getenv(KB_TRANSACTION_ENV))
 		ioctl(atoi(getenv(KB_TRANSACTION_ENV)), KBROKER_IOC_TXN_ABORT);
 	kbroker_producer_close(p.producer);
+	kb_strays_release(&p.deletions.strays);
 	free(p.ranges);
 	free(p.headers);
 	free(p.delim);

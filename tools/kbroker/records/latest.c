@@ -43,12 +43,14 @@ struct copy {
  * @printer: prints the records
  * @best: the latest record so far of the current key, NULL before the first key
  * @shared: the current key is in several partitions
+ * @has_value: one of them has a value
  * @shared_keys: number of such keys
  */
 struct walk {
 	struct kb_printer *printer;
 	const struct kb_rec *best;
 	bool shared;
+	bool has_value;
 	uint64_t shared_keys;
 };
 
@@ -148,8 +150,20 @@ static void finish_key(struct walk *walk)
 {
 	if (walk->best && walk->best->value.data && walk->printer->left > 0 && !ferror(stdout) && !kb_interrupted())
 		kb_printer_print(walk->printer, walk->best);
-	walk->shared_keys += walk->shared;
+	walk->shared_keys += walk->shared && walk->has_value;
 	walk->shared = false;
+	walk->has_value = false;
+}
+
+/*
+ * "kbroker produce" sends a tombstone to each partition that has the key. So if another partition
+ * still has a value of the same time, that came later.
+ */
+static bool is_later(const struct kb_rec *rec, const struct kb_rec *than)
+{
+	if (rec->timestamp != than->timestamp)
+		return rec->timestamp > than->timestamp;
+	return rec->value.data || !than->value.data;
 }
 
 static void visit_entry(const void *node, VISIT visit, void *arg)
@@ -163,11 +177,12 @@ static void visit_entry(const void *node, VISIT visit, void *arg)
 	if (!walk->best || compare_keys(&walk->best->key, &rec->key)) {
 		finish_key(walk);
 		walk->best = rec;
-		return;
+	} else {
+		walk->shared = true;
+		if (is_later(rec, walk->best))
+			walk->best = rec;
 	}
-	walk->shared = true;
-	if (rec->timestamp >= walk->best->timestamp)
-		walk->best = rec;
+	walk->has_value |= !!rec->value.data;
 }
 
 void kb_latest_print(const struct kb_latest *latest, const char *topic, struct kb_printer *printer)

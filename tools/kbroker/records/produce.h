@@ -9,6 +9,7 @@
 #include "kbroker.h"
 #include "kernel/device.h"
 #include "records/input.h"
+#include "records/strays.h"
 
 /**
  * struct range - the records of one partition
@@ -43,6 +44,24 @@ struct schedule {
 };
 
 /**
+ * struct deletions - how tombstones reach the partitions that have their keys
+ * @has_begun: there was a tombstone whose partition the user has not chosen
+ * @is_compacted: the topic is compacted, or may be
+ * @is_restamped: it replaces the timestamps of records
+ * @is_current: @strays was updated after the present input had arrived
+ * @has_copies: copies of tombstones were sent since the last value
+ * @strays: the keys that need copies
+ */
+struct deletions {
+	bool has_begun;
+	bool is_compacted;
+	bool is_restamped;
+	bool is_current;
+	bool has_copies;
+	struct kb_strays strays;
+};
+
+/**
  * struct produce - the state of the command
  * @dev: the topic
  * @producer: the libkbroker producer that sends the records
@@ -62,6 +81,7 @@ struct schedule {
  * @message: template of every record
  * @headers: encoded headers of @message
  * @schedule: --delay and --at
+ * @deletions: the state of tombstones
  * @json: --input json
  * @null: --null
  * @tee: --tee
@@ -102,6 +122,7 @@ struct produce {
 	struct kbroker_message message;
 	char *headers;
 	struct schedule schedule;
+	struct deletions deletions;
 	bool json;
 	bool null;
 	bool tee;
@@ -130,7 +151,17 @@ struct produce {
  */
 static inline uintptr_t kb_produce_tag(uint64_t number, uint64_t line)
 {
-	return (line <= UINT32_MAX ? line << 32 : 0) | (uint32_t)number;
+	return (line <= INT32_MAX ? line << 32 : 0) | (uint32_t)number;
+}
+
+/* The tag of a tombstone's copy has this bit, too. */
+#define KB_PRODUCE_COPY	(1ULL << 63)
+
+/* Others may have written to the topic while the command waited for its input. */
+static inline void kb_produce_has_read(struct produce *p)
+{
+	if (!p->input_size)
+		p->deletions.is_current = false;
 }
 
 /* produce.c; the functions that return an int return KB_OK or KB_REFUSED (reported) */
@@ -138,6 +169,7 @@ int kb_produce_send(struct produce *p, const struct kbroker_message *m, uintptr_
 int kb_produce_too_long(const struct produce *p, const char *what);
 void kb_produce_progress(struct produce *p, struct kb_progress *pr);
 char *kb_produce_config(const struct produce *p, const char *name);
+bool kb_produce_config_has(const struct produce *p, const char *name, const char *word);
 
 /* produce_later.c; these return KB_OK, or an exit status after they have reported the error */
 int kb_schedule_read(struct produce *p);

@@ -103,6 +103,7 @@ static int read_all(struct source *s, int fd, char *buf, struct kb_progress *pr)
 			continue;
 		if (n < 0)
 			return errno;
+		kb_produce_has_read(p);
 		if (!n)
 			kb_split_end(&s->reader.split);
 		if (!n || !kb_split_feed(&s->reader.split, buf, (size_t)n))
@@ -147,15 +148,6 @@ int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progr
 	return s.status;
 }
 
-static bool config_has(const struct produce *p, const char *name, const char *word)
-{
-	char *value = kb_produce_config(p, name);
-	bool has = value && strstr(value, word);
-
-	free(value);
-	return has;
-}
-
 /** kb_produce_warn_expired() - warn if JSON has brought records that are past the topic's retention */
 void kb_produce_warn_expired(const struct produce *p)
 {
@@ -164,8 +156,9 @@ void kb_produce_warn_expired(const struct produce *p)
 	char time[40];
 
 	free(retention);
-	if (ms >= 0 && kb_now_ms() - p->oldest > ms && config_has(p, "cleanup.policy", "delete") &&
-	    config_has(p, "message.timestamp.type", "CreateTime"))
+	if (ms >= 0 && kb_now_ms() - p->oldest > ms &&
+	    kb_produce_config_has(p, "cleanup.policy", "delete") &&
+	    kb_produce_config_has(p, "message.timestamp.type", "CreateTime"))
 		kb_warn("records from %s are older than the retention.ms of topic %s, and may be deleted within minutes; raise it, or use '--timestamp now'",
 			kb_human_time(p->oldest, time), p->dev.topic);
 }

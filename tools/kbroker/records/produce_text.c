@@ -69,6 +69,8 @@ int kb_produce_text(struct produce *p, const char *text, size_t len)
 
 	if (!p->accepted && !kb_opt_has("input") && kb_looks_like_dump(text, len))
 		kb_remark("this dump is stored as text; --input json restores its records, --input text hides this");
+	if (p->in.fresh)
+		kb_produce_has_read(p);
 	m.value = text;
 	m.value_len = len;
 	if (p->keyed_lines && p->in.delim_len) {
