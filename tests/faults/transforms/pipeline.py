@@ -22,15 +22,15 @@ TOPICS = "numbers", "halfway", "results"
 GROUPS = "first", "second"
 SUFFIX = "".join(f"-{group}" for group in GROUPS)
 # It appends its group's name to each value. A file lets the next run die after a part of its
-# output, or wait until the file is removed.
+# output, or wait until the file is removed. Descriptor 3 is the transform's standard error.
 COMMAND = """
 if [ -e /run/die-$KBROKER_GROUP ]; then
     rm /run/die-$KBROKER_GROUP
     sed "s/$/-$KBROKER_GROUP/" | head -c 1000
-    echo the command dies >&2
+    echo the command dies >&3
     kill -KILL $$
 fi
-[ ! -e /run/wait-$KBROKER_GROUP ] || echo the command waits >&2
+[ ! -e /run/wait-$KBROKER_GROUP ] || echo the command waits >&3
 while [ -e /run/wait-$KBROKER_GROUP ]; do sleep 0.1; done
 exec sed "s/$/-$KBROKER_GROUP/"
 """
@@ -75,7 +75,7 @@ class Copy:
 
     def start(self):
         self.launcher = Launcher(
-            "exec", "--data", self.node.data, "sh", "-c", 'echo "process $$"; exec "$@"', "-",
+            "exec", "--data", self.node.data, "sh", "-c", 'echo "process $$"; exec "$@" 3>&2', "-",
             "kbroker", "transform", *TOPICS[self.stage:self.stage + 2], "--group", self.group,
             "--timeout", "5m", "--", "sh", "-c", COMMAND)
 

@@ -5,6 +5,7 @@ import contextlib
 import json
 import shutil
 import subprocess
+from pathlib import Path
 from types import SimpleNamespace
 
 from device_lib import DIR, kbroker, topic
@@ -26,6 +27,13 @@ RECORDS = ({"key": "k", "payload": "two\nlines", "headers": ["h", "1", "null", N
 def contents(name):
     return [[each[part] for part in ("key", "value", "headers", "timestamp")]
             for each in stored(name)]
+
+
+def sizes(name, options, script):
+    """Returns the lines of input of each batch. The script finds them in $all."""
+    transform = drain(name, f"-q --allow-stderr {options}",
+                      f'all=$(cat); echo "$all" | wc -l >&2; {script}')
+    return list(map(int, transform.communicate(timeout=120)[1].split()))
 
 
 def lines(name):
@@ -61,8 +69,28 @@ def large(name):
 def batches(name):
     outputs(name)
     put(name, *numbered(7))
-    ends("the command runs once for each batch", drain(name, "--batch-records 3", "wc -l"), 0)
-    equal("whose size has a limit", values("batches.out"), [b"3", b"3", b"1"])
+    equal("the size of a batch has a limit", sizes(name, "--batch-records 3", ":"), [3, 3, 1])
+    put(name, *numbered(30))
+    ends("a command whose output is always the same for a record",
+         drain(name, "--batch-records 3", f"echo >>{DIR}/runs; cat"), 0)
+    equal("runs once for each batch, and three more times to find its sentinel",
+          (len(Path(f"{DIR}/runs").read_bytes()), values("batches.out")), (13, numbered(30)))
+
+
+def expires(name):
+    outputs(name)
+    script = f"if [ -e {DIR}/expired ]; then grep -v ^s; else cat; fi | cut -c2-"
+    transform = start(name, "", "sh", "-c", script)
+    for count, sent in enumerate(((b"sa", b"tb", b"tc"), (b"tb", b"tc", b"td")), 1):
+        put(name, *sent)
+        wait_for(lambda: len(values("expires.out")) == 3 * count)
+    Path(f"{DIR}/expired").touch()
+    put(name, b"tb", b"ta", b"ta")
+    wait_for(lambda: described(name, "committed_offset") == [9])
+    equal("output like that of a sentinel which a filter now drops is kept",
+          values("expires.out")[6:], [b"b", b"a", b"a"])
+    transform.terminate()
+    transform.communicate(timeout=60)
 
 
 def slow_reads(name):
@@ -72,21 +100,22 @@ def slow_reads(name):
     outputs(name)
     for _ in range(400):
         put(name, b"." * 40000)
-    subprocess.run(("strace", "-o", "/dev/null", "-e", "trace=read", "-e",
-                    "inject=read:delay_exit=10ms", "kbroker", "-q", "transform", name,
-                    f"{name}.out", "-G", name, "--idle", "1ms", "--", "wc", "-l"), check=True)
-    sizes = list(map(int, values(f"{name}.out")))
-    say(sum(sizes) == 400 and max(sizes) < 200,
-        "a batch ends in time although reading does not catch up with the input", sizes)
+    done = subprocess.run(("strace", "-o", "/dev/null", "-e", "trace=read", "-e",
+                           "inject=read:delay_exit=10ms", "kbroker", "-q", "transform", name,
+                           f"{name}.out", "-G", name, "--idle", "1ms", "--allow-stderr", "--",
+                           "sh", "-c", "wc -l >&2"), stderr=subprocess.PIPE, check=True)
+    counts = list(map(int, done.stderr.split()))
+    say(sum(counts) == 400 and max(counts) < 200,
+        "a batch ends in time although reading does not catch up with the input", counts)
 
 
 def floods(name):
     outputs(name)
     put(name, *numbered(300))
-    script = f"wc -l >&2; ! mkdir {DIR}/full 2>&- || yes $(printf %065535d 0) | head -c 64M"
+    script = ('echo "$all" | grep -x 0; echo "$all" | grep -qx 1 || exit 0; '
+              f"yes $(printf %065535d 0) | head -c {(64 << 20) - 7}; echo")
     equal("a batch does not grow after one with the most output",
-          drain(name, "-q -z lz4 --batch-bytes 1M --timeout 1h", script).communicate(timeout=120),
-          ("", "100\n" * 3))
+          sizes(name, "-z lz4 --batch-bytes 1M --timeout 1h", script), [100, 102, 102])
 
 
 def withheld(name):
@@ -109,7 +138,8 @@ def withheld(name):
 def records(name):
     outputs(name)
     produce(name, *RECORDS)
-    said = ends("JSON passes through cat", drain(name, "-q --format json", "tee /dev/stderr"), 0)
+    said = ends("JSON passes through cat",
+                drain(name, "-q --format json --allow-stderr", "tee /dev/stderr"), 0)
     equal("with keys, headers, nulls, times and binary data", contents("records.out"),
           contents(name))
     equal("it is that of consume", said, kbroker("consume", name, "--json", "-o", "0", "-e", "-q"))
@@ -195,5 +225,5 @@ def refusals(name):
           [["refusals.out"], ["refusals.dead"], [":command"]])
 
 
-run_parts(lines, large, batches, slow_reads, floods, withheld, records, partitions, grows, keys,
-          grep, refusals)
+run_parts(lines, large, batches, expires, slow_reads, floods, withheld, records, partitions, grows,
+          keys, grep, refusals)

@@ -4,12 +4,13 @@
 import glob
 import re
 import shlex
+import shutil
 import subprocess
 import time
 
 from device_lib import DIR, kbroker
 from queue_lib import numbered, put, run_parts
-from tap import equal, say
+from tap import equal, say, skip
 from transform_lib import described, drain, outputs, produce, shell, stored, values
 from waits import wait_for
 from work_lib import ends
@@ -95,6 +96,64 @@ def passing(name):
          "without reading all")
     equal("each record appears once", (values("passing.out"), values("passing.dead")),
           (numbered(4) + [b"alone", b"x", b"y"], []))
+
+
+def orders(name):
+    if not shutil.which("jq"):
+        skip("jq hides no record", "jq is not installed")
+        return
+    outputs(name)
+    good, script = [b'{"total":200}', b'{"total":300}'], "exec jq -c 'select(.total>100)'"
+    put(name, good[0], b'"{\\"total\\":250}"', b'{"total":1}', good[1])
+    ends("jq's failure amid good records is found", drain(name, "", script), 65, "orders/0/1")
+    ends("its status for that record makes a dead letter", drain(name, "DEAD", script), 0)
+    equal("and the others pass", (values("orders.out"), len(values("orders.dead"))), (good, 1))
+
+
+def messages(name):
+    outputs(name)
+    sent = [b"ERROR a", b"ERROR \0", b"ERROR c"]
+    put(name, *sent)
+    ends("a message with status 0 stops it at the record",
+         drain(name, "DEAD --success 1", "grep ERROR"), 65, "messages/0/1", "standard error",
+         "binary file matches")
+    ends("a command that always logs is told its option", drain(name, "DEAD", "cat; echo hi >&2"),
+         1, "every record", "--allow-stderr")
+    equal("neither passes the record", values("messages.out"), sent[:1])
+    ends("a message that does not repeat stops it too",
+         drain(name, "DEAD", f"cat; ! mkdir {DIR}/said 2>&- || echo once >&2"), 1,
+         "no single record")
+    put(name, b"d")
+    ends("the option declares messages harmless",
+         drain(name, "--allow-stderr", "cat; echo harmless >&2"), 0, "harmless")
+    equal("no message has made a dead letter", (values("messages.out"), values("messages.dead")),
+          ([*sent, b"d"], []))
+
+
+def quits(name):
+    """Each command reads all of its input before it ends."""
+    outputs(name)
+    sent, plain = numbered(50), "awk '$1==7{exit} {print}'"
+    put(name, *sent)
+    ends("an early exit is found", drain(name, "", plain), 65, "quits/0/7", "without processing")
+    equal("after the records before it", values("quits.out"), sent[:7])
+    ends("also as the first record of a new transform", drain(name, "DEAD", plain), 0, "quits/0/7")
+    rest = sent[:7] + sent[8:]
+    equal("and the others follow", values("quits.out"), rest)
+    for title, script, wanted in (
+            ("behind cat", f"cat | {plain}", rest),
+            ("in a pipeline that hides its status", "awk '$1==7{exit 3} {print}' | cat", rest),
+            ("before a filter's first match", "awk '$1==7{exit} $1>47'", sent[48:]),
+            ("if the output varies", f'{plain} | sed "s/$/ $$/"', rest),
+            ("if it is always the same", "awk '$1==7{exit} {print 0}'", [b"0"] * 49),
+            ("at a record with output", "cat | sed /^7$/q", sent)):
+        before = len(values("quits.out"))
+        put(name, *sent)
+        drain(name, "DEAD", script).communicate(timeout=60)
+        equal(f"an early exit {title} loses nothing",
+              [each.split()[0] for each in values("quits.out")[before:]], wanted)
+    equal("a record at which it exits without output is a dead letter", values("quits.dead"),
+          [b"7"] * 6)
 
 
 def broken(name):
@@ -194,5 +253,5 @@ def corrupt(name):
          "cannot read the next record")
 
 
-run_parts(stops, letters, causes, output, passing, broken, breaks, outage, trickles, filters,
-          isolated, corrupt)
+run_parts(stops, letters, causes, output, passing, orders, messages, quits, broken, breaks, outage,
+          trickles, filters, isolated, corrupt)

@@ -141,7 +141,7 @@ def retention(name):
         ends(title, drain(name, "", "cat"), 1, "retention has deleted records", "--hold", reset)
     kbroker(*reset.split())
     ends("until its group is reset", drain(name, "", "cat"), 0)
-    transform = shell(name, "--batch-records 1", "cat; echo $$ >&2; kill -STOP $$")
+    transform = shell(name, "--batch-records 1 --allow-stderr", "cat; echo $$ >&2; kill -STOP $$")
     put(name, b"d", b"e", b"f")
     pid = int(transform.stderr.readline())
     kbroker("partition", "delete-records", name, "0", "--offset", "5")

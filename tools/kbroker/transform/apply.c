@@ -35,14 +35,25 @@ void kb_apply_clip(const struct kb_apply *apply, struct kb_slice *slice)
 	slice->to = MAX(end, slice->from + 1);
 }
 
-static bool run_lines(struct kb_apply *apply, const struct kb_slice *slice, bool quiet,
+static bool run_text(struct kb_apply *apply, const struct kb_slice *slice, struct iovec text,
+		     bool trial, struct kb_fault *fault)
+{
+	const struct iovec input[2] = { text };
+
+	if (trial)
+		return kb_runner_run(&apply->runner, input, true, fault);
+	return kb_sentinel_run(&apply->sentinel, &apply->runner, text, slice->to - slice->from,
+			       fault);
+}
+
+static bool run_lines(struct kb_apply *apply, const struct kb_slice *slice, bool trial,
 		      struct kb_fault *fault)
 {
 	size_t len;
 	const char *text = kb_pile_lines(slice->pile, slice->from, slice->to, &len);
 
 	if (!len || kb_pile_find_no_line(slice->pile, slice->from, slice->from + 1) > slice->from)
-		return kb_runner_run(&apply->runner, text, len, quiet, fault);
+		return run_text(apply, slice, (struct iovec){ (char *)text, len }, trial, fault);
 	kb_fault_set(fault, KB_FAULT_INPUT, "the value %s, so it cannot be a line",
 		     kb_pile_get(slice->pile, slice->from).value ?
 		     "contains a newline" : "is null");
@@ -71,7 +82,7 @@ static bool print_json(const struct kb_apply *apply, const struct kb_slice *slic
 	return i == slice->to;
 }
 
-static bool run_json(struct kb_apply *apply, const struct kb_slice *slice, bool quiet,
+static bool run_json(struct kb_apply *apply, const struct kb_slice *slice, bool trial,
 		     struct kb_fault *fault)
 {
 	char *text;
@@ -82,7 +93,7 @@ static bool run_json(struct kb_apply *apply, const struct kb_slice *slice, bool 
 	/* As in kb_alloc(), a lack of memory ends the process. */
 	if (!out || ferror(out) || fclose(out))
 		abort();
-	good = good ? kb_runner_run(&apply->runner, text, len, quiet, fault) :
+	good = good ? run_text(apply, slice, (struct iovec){ text, len }, trial, fault) :
 	       kb_fault_set(fault, KB_FAULT_INPUT, "the headers are malformed");
 	free(text);
 	return good;

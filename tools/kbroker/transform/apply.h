@@ -4,11 +4,12 @@
 #define KBROKER_TOOL_TRANSFORM_APPLY_H
 
 #include "transform/outbox.h"
-#include "transform/runner.h"
+#include "transform/sentinel.h"
 
 /**
  * struct kb_apply - the command with the topic for its output
  * @runner: runs the command
+ * @sentinel: shows that it has processed all records of a run
  * @outbox: gets its output
  * @append_time: the timestamps of the input are the broker's
  * @has_output: the last run has written at least one record
@@ -16,6 +17,7 @@
  */
 struct kb_apply {
 	struct kb_runner runner;
+	struct kb_sentinel sentinel;
 	struct kb_outbox *outbox;
 	bool append_time;
 	bool has_output;
@@ -40,7 +42,7 @@ struct kb_slice {
 void kb_apply_clip(const struct kb_apply *apply, struct kb_slice *slice);
 /* Adds the output for a clipped @slice to the outbox. Otherwise it sets @fault, and is false. */
 bool kb_apply_run(struct kb_apply *apply, const struct kb_slice *slice, struct kb_fault *fault);
-/* kb_apply_run() that discards the command's output and its messages */
+/* kb_apply_run() without the sentinel, which discards the command's output and its messages */
 bool kb_apply_try(struct kb_apply *apply, const struct kb_slice *slice, struct kb_fault *fault);
 
 #endif /* KBROKER_TOOL_TRANSFORM_APPLY_H */

@@ -12,7 +12,8 @@
  * @KB_FAULT_SIGNAL: a signal has killed it
  * @KB_FAULT_TIMEOUT: it has taken too long
  * @KB_FAULT_FLOOD: it has written too much
- * @KB_FAULT_UNREAD: it has not read all of its input
+ * @KB_FAULT_MESSAGE: its status is a success, but it has written to standard error
+ * @KB_FAULT_UNREAD: it has not read or processed all of its input
  * @KB_FAULT_INPUT: a record cannot be given to it
  * @KB_FAULT_OUTPUT: its output is not valid JSON of records
  * @KB_FAULT_TOPIC: the topic does not accept its output
@@ -25,6 +26,7 @@ enum kb_fault_kind {
 	KB_FAULT_SIGNAL,
 	KB_FAULT_TIMEOUT,
 	KB_FAULT_FLOOD,
+	KB_FAULT_MESSAGE,
 	KB_FAULT_UNREAD,
 	KB_FAULT_INPUT,
 	KB_FAULT_OUTPUT,

@@ -417,6 +417,7 @@ int kb_transform_run(struct kb_circuit *circuit)
 	}
 	kb_circuit_close(circuit);
 	kb_runner_release(&t.sift.apply.runner);
+	kb_sentinel_forget(&t.sift.apply.sentinel);
 	kb_pile_free(&t.sift.proof.sample);
 	kb_intake_clear(&t.intake, 0);
 	free(t.trouble);

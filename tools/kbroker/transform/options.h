@@ -19,6 +19,7 @@
  * @json_in: the command reads records as JSON, not values as lines
  * @json_out: the same for its output
  * @success: which exit statuses mean success
+ * @allow_stderr: output on standard error is harmless
  * @partitioner: enum kbroker_partitioner, or KB_SAME_PARTITION
  * @codec: enum kbroker_codec
  * @hold: retention is to wait for the group
@@ -38,6 +39,7 @@ struct kb_transform_options {
 	bool json_in;
 	bool json_out;
 	bool success[256];
+	bool allow_stderr;
 	int partitioner;
 	int codec;
 	bool hold;

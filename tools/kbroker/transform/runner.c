@@ -25,16 +25,24 @@
  * struct run - the descriptors of a run; each is -1 once it is closed
  * @in: the pipe of the command's input
  * @out: the pipe of its output
- * @null: /dev/null, if its messages are discarded
+ * @err: the pipe of its messages, unless they are harmless
+ * @null: /dev/null, if they are harmless and discarded
+ * @quiet: its messages are discarded
  * @input: the bytes that are not in the pipe yet
  * @left: their number
+ * @has_message: it has written to @err
+ * @message: the start of that text
  */
 struct run {
 	int in[2];
 	int out[2];
+	int err[2];
 	int null;
-	const char *input;
+	bool quiet;
+	struct iovec input[2];
 	size_t left;
+	bool has_message;
+	char message[200];
 };
 
 int kb_runner_init(struct kb_runner *runner, const struct kb_transform_options *options)
@@ -59,13 +67,24 @@ static void close_fd(int *fd)
 	*fd = -1;
 }
 
-/* Returns 0 or an errno. */
-static int start(struct kb_runner *runner, struct run *run, bool quiet)
+/* Returns the standard error of the command, or -1. */
+static int open_stderr(const struct kb_runner *runner, struct run *run)
 {
-	int ret;
+	if (runner->options->allow_stderr) {
+		run->null = run->quiet ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+		return MAX(run->null, STDERR_FILENO);
+	}
+	if (pipe2(run->err, O_CLOEXEC) || fcntl(run->err[0], F_SETFL, O_NONBLOCK))
+		return -1;
+	return run->err[1];
+}
 
-	run->null = quiet ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
-	if (pipe2(run->in, O_CLOEXEC) || pipe2(run->out, O_CLOEXEC) ||
+/* Returns 0 or an errno. */
+static int start(struct kb_runner *runner, struct run *run)
+{
+	int messages = open_stderr(runner, run), ret;
+
+	if (messages < 0 || pipe2(run->in, O_CLOEXEC) || pipe2(run->out, O_CLOEXEC) ||
 	    fcntl(run->in[1], F_SETFL, O_NONBLOCK) || fcntl(run->out[0], F_SETFL, O_NONBLOCK))
 		return errno;
 	if (run->left > PIPE_BYTES) {
@@ -73,18 +92,24 @@ static int start(struct kb_runner *runner, struct run *run, bool quiet)
 		fcntl(run->out[0], F_SETPIPE_SZ, PIPE_BYTES);
 	}
 	ret = kb_children_spawn(&runner->children, runner->options->argv,
-				(int[]){ run->in[0], run->out[1], MAX(run->null, STDERR_FILENO) });
+				(int[]){ run->in[0], run->out[1], messages });
 	close_fd(&run->out[1]);
+	close_fd(&run->err[1]);
 	return ret < 0 ? -ret : 0;
 }
 
 static void feed(struct run *run)
 {
-	ssize_t n = write(run->in[1], run->input, run->left);
+	ssize_t n = writev(run->in[1], run->input, ARRAY_SIZE(run->input));
+	struct iovec *part;
+	size_t len;
 
-	if (n > 0) {
-		run->input += n;
-		run->left -= (size_t)n;
+	for (part = run->input; n > 0; part++) {
+		len = MIN((size_t)n, part->iov_len);
+		part->iov_base = (char *)part->iov_base + len;
+		part->iov_len -= len;
+		run->left -= len;
+		n -= (ssize_t)len;
 	}
 	if (!run->left)
 		close_fd(&run->in[1]);
@@ -100,13 +125,31 @@ static void drain(struct run *run, struct kb_spool *output)
 		close_fd(&run->out[0]);
 }
 
+/* Passes the command's messages on. One call empties a pipe of the default size. */
+static void relay(struct run *run)
+{
+	char text[64 << 10];
+	ssize_t n = run->err[0] < 0 ? 0 : read(run->err[0], text, sizeof(text));
+
+	if (!n)
+		close_fd(&run->err[0]);
+	if (n <= 0)
+		return;
+	strncat(run->message, text,
+		MIN((size_t)n, sizeof(run->message) - 1 - strlen(run->message)));
+	run->has_message = true;
+	if (!run->quiet)
+		fwrite(text, 1, (size_t)n, stderr);
+}
+
 /* Waits for one event, and moves bytes. Returns false if the run has become useless. */
 static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 {
-	enum { INPUT, OUTPUT, CHILD, TRANSACTION, MEMBER };
+	enum { INPUT, OUTPUT, MESSAGES, CHILD, TRANSACTION, MEMBER };
 	struct pollfd fds[] = {
 		[INPUT] = { run->in[1], POLLOUT },
 		[OUTPUT] = { run->out[0], POLLIN },
+		[MESSAGES] = { run->err[0], POLLIN },
 		[CHILD] = { runner->children.ended, POLLIN },
 		[TRANSACTION] = { runner->transaction },
 		[MEMBER] = { runner->member },
@@ -117,6 +160,8 @@ static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 		feed(run);
 	if (fds[OUTPUT].revents)
 		drain(run, &runner->output);
+	if (fds[MESSAGES].revents)
+		relay(run);
 	if (fds[CHILD].revents)
 		while (kb_children_reap(&runner->children) >= 0)
 			;
@@ -138,6 +183,22 @@ static bool judge_exit(const struct kb_runner *runner, int status, struct kb_fau
 	else if (status == 126 || status == 127)
 		kb_fault_hint(fault, "a program is missing, or is not executable");
 	return false;
+}
+
+/* jq and grep report a record that they skip in this way, and still end with status 0. */
+static bool judge_messages(struct run *run, struct kb_fault *fault)
+{
+	char *line;
+
+	relay(run);
+	if (!run->has_message)
+		return true;
+	line = run->message + strspn(run->message, "\n");
+	*strchrnul(line, '\n') = '\0';
+	kb_fault_set(fault, KB_FAULT_MESSAGE, "the command wrote to standard error: %s",
+		     kb_disarm(line));
+	return kb_fault_hint(fault, "if its messages never mean a skipped record, add %s",
+			     "--allow-stderr");
 }
 
 static bool judge_input(const struct run *run, struct kb_fault *fault)
@@ -186,7 +247,7 @@ static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fa
 		if (child->exited && !judge_exit(runner, child->status, fault))
 			return false;
 	}
-	return judge_input(run, fault);
+	return judge_messages(run, fault) && judge_input(run, fault);
 }
 
 static void end_family(struct kb_children *children)
@@ -205,12 +266,17 @@ static void end_family(struct kb_children *children)
 	}
 }
 
-bool kb_runner_run(struct kb_runner *runner, const char *input, size_t len, bool quiet,
+bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool quiet,
 		   struct kb_fault *fault)
 {
-	struct run run = { { -1, -1 }, { -1, -1 }, -1, input, len };
+	struct run run = {
+		.in = { -1, -1 }, .out = { -1, -1 }, .err = { -1, -1 }, .null = -1,
+		.quiet = quiet,
+		.input = { input[0], input[1] },
+		.left = input[0].iov_len + input[1].iov_len,
+	};
 	int64_t began = kb_mono_ms();
-	int err = start(runner, &run, quiet);
+	int err = start(runner, &run);
 	bool good;
 
 	runner->output.len = 0;
@@ -221,13 +287,16 @@ bool kb_runner_run(struct kb_runner *runner, const char *input, size_t len, bool
 	close_fd(&run.out[0]);
 	close_fd(&run.out[1]);
 	close_fd(&run.null);
+	if (!err && !good)
+		end_family(&runner->children);
+	relay(&run);
+	close_fd(&run.err[0]);
+	close_fd(&run.err[1]);
 	if (err) {
 		kb_fault_set(fault, KB_FAULT_START, "%s", strerror(err));
 		fault->number = err;
 		return false;
 	}
-	if (!good)
-		end_family(&runner->children);
 	kb_children_free_slot(&runner->children, SLOT);
 	return good;
 }

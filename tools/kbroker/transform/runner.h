@@ -3,6 +3,8 @@
 #ifndef KBROKER_TOOL_TRANSFORM_RUNNER_H
 #define KBROKER_TOOL_TRANSFORM_RUNNER_H
 
+#include <sys/uio.h>
+
 #include "transform/fault.h"
 #include "transform/options.h"
 #include "transform/pile.h"
@@ -33,12 +35,12 @@ int kb_runner_init(struct kb_runner *runner, const struct kb_transform_options *
 void kb_runner_release(struct kb_runner *runner);
 
 /**
- * kb_runner_run() - run the command with @len bytes of @input, and collect its output
+ * kb_runner_run() - run the command with both parts of @input, and collect its output
  * @quiet: its standard error is discarded
  *
  * Return: whether it has succeeded. If not, @fault says why, and all of its processes have ended.
  */
-bool kb_runner_run(struct kb_runner *runner, const char *input, size_t len, bool quiet,
+bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool quiet,
 		   struct kb_fault *fault);
 
 #endif /* KBROKER_TOOL_TRANSFORM_RUNNER_H */

@@ -14,6 +14,8 @@
 #define KILLED_MS	250
 /* Records that have failed are divided in two, but into more parts if each failure takes long. */
 #define SLOW_PARTS	16
+/* The parts grow again after this many successes, as no single record may be the cause. */
+#define STREAK		16
 /* After this time the finished records are committed, and partitions can move. */
 #define BATCH_MS	5000
 #define GROWTH_MAX	16
@@ -25,13 +27,15 @@
  * @step: the most records of the next run
  * @suspects: the index after the records that have failed together
  * @attempts: how often the next record has failed alone
- * @first: the first failure of the suspects
+ * @streak: the runs of suspects that have succeeded in a row
+ * @first: the first failure of the suspects, or their last message
  */
 struct walk {
 	struct kb_lane *lane;
 	size_t step;
 	size_t suspects;
 	int attempts;
+	unsigned int streak;
 	struct kb_fault first;
 };
 
@@ -48,31 +52,42 @@ static bool is_slow(const struct kb_fault *fault)
 	return fault->kind == KB_FAULT_TIMEOUT || fault->kind == KB_FAULT_FLOOD;
 }
 
-/* The suspects have all succeeded, so the command was killed, or had too many records. */
-static void acquit(struct kb_sift *sift, const struct walk *walk)
+/* The suspects have all succeeded: the command was killed, or had too many records. */
+static enum kb_sift_end acquit(struct kb_sift *sift, const struct walk *walk)
 {
 	int64_t now = kb_mono_ms();
 
+	if (walk->first.kind == KB_FAULT_MESSAGE) {
+		sift->culprit = kb_pile_get(&walk->lane->records, walk->suspects - 1);
+		sift->fault = walk->first;
+		return KB_SIFT_MESSAGE;
+	}
+	/* The command may have begun to fail for the sentinel. */
+	if (walk->first.kind != KB_FAULT_UNREAD)
+		kb_sentinel_forget(&sift->apply.sentinel);
 	if (is_slow(&walk->first))
 		sift->limit = MIN(sift->limit, walk->step);
 	if (now < sift->warn_at)
-		return;
+		return KB_SIFT_DONE;
 	sift->warn_at = now + WARN_MS;
 	kb_warn_hint("if this recurs, lower --batch-records or raise --timeout",
 		     "a run for partition %s/%d failed, but its records succeeded on a retry: %s",
 		     sift->apply.runner.options->input, walk->lane->partition, walk->first.why);
+	return KB_SIFT_DONE;
 }
 
-static void advance(struct kb_sift *sift, struct walk *walk, const struct kb_slice *slice)
+static enum kb_sift_end advance(struct kb_sift *sift, struct walk *walk,
+				const struct kb_slice *slice)
 {
 	kb_proof_note(&sift->proof, slice);
 	sift->longest_ms = MAX(sift->longest_ms, sift->apply.runner.took_ms);
 	walk->lane->done = slice->to;
 	walk->attempts = 0;
 	if (slice->to == walk->suspects)
-		acquit(sift, walk);
-	else if (slice->to > walk->suspects)
+		return acquit(sift, walk);
+	if (slice->to > walk->suspects || (!is_slow(&walk->first) && !(++walk->streak % STREAK)))
 		walk->step = MIN(2 * walk->step, walk->lane->records.count);
+	return KB_SIFT_DONE;
 }
 
 /* Returns false if @slice is a single record that has had all of its attempts. */
@@ -81,10 +96,11 @@ static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slic
 	size_t count = slice->to - slice->from;
 
 	sift->strained = true;
-	if (slice->from >= walk->suspects) {
+	walk->streak = 0;
+	if (slice->from >= walk->suspects || sift->fault.kind == KB_FAULT_MESSAGE)
 		walk->first = sift->fault;
+	if (slice->from >= walk->suspects)
 		walk->suspects = slice->to;
-	}
 	walk->step = howmany(count, is_slow(&sift->fault) ? SLOW_PARTS : 2);
 	if (count > 1)
 		return true;
@@ -107,13 +123,11 @@ static enum kb_sift_end convict(struct kb_sift *sift, const struct kb_intake *in
 	if (!kb_proof_blames(&sift->proof, &sift->apply, intake, lane, &sift->fault))
 		return kb_fault_ends_batch(&sift->fault) ? KB_SIFT_HALT : KB_SIFT_BROKEN;
 	/* An outage can have ended between the last attempt and the proof. */
-	if (kb_apply_run(&sift->apply, slice, &sift->fault)) {
-		advance(sift, walk, slice);
-		return KB_SIFT_DONE;
-	}
+	if (kb_apply_run(&sift->apply, slice, &sift->fault))
+		return advance(sift, walk, slice);
 	if (kb_fault_ends_batch(&sift->fault))
 		return KB_SIFT_HALT;
-	if (!sift->dead)
+	if (!sift->dead || sift->fault.kind == KB_FAULT_MESSAGE)
 		return KB_SIFT_BAD;
 	if (!kb_dead_add(sift->dead, sift->apply.runner.options, &sift->culprit, &sift->fault,
 			 &sift->refusal))
@@ -135,10 +149,8 @@ static enum kb_sift_end step(struct kb_sift *sift, const struct kb_intake *intak
 	};
 
 	kb_apply_clip(&sift->apply, &slice);
-	if (kb_apply_run(&sift->apply, &slice, &sift->fault)) {
-		advance(sift, walk, &slice);
-		return KB_SIFT_DONE;
-	}
+	if (kb_apply_run(&sift->apply, &slice, &sift->fault))
+		return advance(sift, walk, &slice);
 	if (kb_fault_ends_batch(&sift->fault))
 		return KB_SIFT_HALT;
 	/* Otherwise a record would be dropped or blamed, depending on the others in its batch. */
@@ -216,7 +228,8 @@ static char *advise(const struct kb_sift *sift, const char *remedy, bool letters
 
 static int report_bad(const struct kb_sift *sift, const char *name, const struct kb_fault *refusal)
 {
-	char *hint = advise(sift, refusal ? refusal->hint : sift->fault.hint, !refusal);
+	char *hint = advise(sift, refusal ? refusal->hint : sift->fault.hint,
+			    !refusal && sift->fault.kind != KB_FAULT_MESSAGE);
 
 	kb_fail(0, hint, "stopped at record %s: %s%s%s", name, sift->fault.why,
 		refusal ? "; it cannot be a dead letter, since " : "", refusal ? refusal->why : "");
@@ -252,7 +265,11 @@ int kb_sift_report(const struct kb_sift *sift, enum kb_sift_end end)
 	}
 	name = kb_asprintf("%s/%" PRId32 "/%" PRId64, options->input, sift->culprit.partition,
 			   sift->culprit.offset);
-	if (end == KB_SIFT_BROKEN)
+	if (end == KB_SIFT_MESSAGE)
+		status = kb_fail(0, sift->fault.hint,
+				 "stopped after record %s: %s; no single record causes that",
+				 name, sift->fault.why);
+	else if (end == KB_SIFT_BROKEN)
 		status = report_broken(sift, name);
 	else
 		status = report_bad(sift, name, end == KB_SIFT_NO_LETTER ? &sift->refusal : NULL);

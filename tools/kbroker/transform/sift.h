@@ -15,9 +15,10 @@
  * @KB_SIFT_DONE: all records are finished, or the rest is left for the next batch
  * @KB_SIFT_HALT: a fault that is not due to records has interrupted it
  * @KB_SIFT_STALE: the rules of a topic have changed, so it has to be opened again
- * @KB_SIFT_BAD: a record is bad, and there is no dead-letter topic
+ * @KB_SIFT_BAD: a record is bad, and there is no dead-letter topic, or it has caused a message
  * @KB_SIFT_NO_LETTER: a record is bad, and the dead-letter topic does not accept it
  * @KB_SIFT_BROKEN: every record fails
+ * @KB_SIFT_MESSAGE: the command has written a message that no single record causes
  * @KB_SIFT_NO_MATCH: the command is grep, and has reported that no line matches
  */
 enum kb_sift_end {
@@ -27,6 +28,7 @@ enum kb_sift_end {
 	KB_SIFT_BAD,
 	KB_SIFT_NO_LETTER,
 	KB_SIFT_BROKEN,
+	KB_SIFT_MESSAGE,
 	KB_SIFT_NO_MATCH,
 };
 
