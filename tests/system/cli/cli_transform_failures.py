@@ -13,7 +13,7 @@ from queue_lib import numbered, put, run_parts
 from tap import equal, say, skip
 from transform_lib import described, drain, outputs, produce, shell, stored, values
 from waits import wait_for
-from work_lib import ends
+from work_lib import ends, says
 
 PICKY = "exec sed /bad/q3"
 
@@ -237,10 +237,55 @@ def isolated(name):
     equal("without a dead letter", values("isolated.dead"), [])
     produce(name, {"payload": "a"}, old, {"payload": "b"})
     ends("a record whose output the broker refuses is named", transform(), 65, "isolated/0/0",
-         "does not accept a timestamp")
+         "such an old timestamp")
     ends("or is a dead letter", transform(letters_to), 0, "isolated/0/3 is now")
     equal("and the others appear once", (values("isolated.out"), values("isolated.dead")),
           ([b"a", b"b"], [b"old"] * 3))
+
+
+def lanes(name):
+    kbroker("topic", "alter", name, "--partitions", "2")
+    outputs(name)
+    put(name, b"a")
+    drain(name, "", "cat").communicate(timeout=60)
+    put(name, b"b", partition=1)
+    put(name, b"c", b"d")
+    ends("a command that is broken for one partition stops it",
+         drain(name, "DEAD --linger 1s", "cat; [ $KBROKER_PARTITION = 1 ]"), 1, "every record")
+    put(name, b"e", partition=1)
+    put(name, b"f")
+    ends("whichever that is", drain(name, "DEAD --linger 1s", "cat; [ $KBROKER_PARTITION = 0 ]"),
+         1, "every record")
+    equal("and makes no dead letter", values("lanes.dead"), [])
+
+
+def clocks(name):
+    outputs(name)
+    now = int(time.time() * 1000)
+    produce(name, {"payload": "a", "ts": now - 7200000}, {"payload": "b", "ts": now + 1800000})
+    kbroker("topic", "alter", "clocks.out", "--config", "message.timestamp.after.max.ms=60000")
+    ends("an older record does not show that the clock is right",
+         drain(name, "DEAD --format json", "cat"), 1, "clocks/0/1", "clock")
+    produce(name, {"payload": "c"})
+    ends("a newer one does", drain(name, "DEAD --format json", "cat"), 0, "clocks/0/1 is now")
+    if not shutil.which("strace"):
+        skip("it waits for a leader that refuses its time", "strace is not installed")
+        return
+    # A write that is delayed has a timestamp that is too old, as with a clock that is behind.
+    command = ("strace -f -o /dev/null -e trace=ioctl -e inject=ioctl:delay_enter=20ms kbroker "
+               f"transform {name} {name}.out -G {name} --dead-letters {name}.dead --idle 1ms")
+    for options in "", "--format json":
+        kbroker("topic", "alter", "clocks.out", "--config", "message.timestamp.before.max.ms=5")
+        put(name, b"d")
+        transform = subprocess.Popen(f"{command} {options} cat".split(), text=True,
+                                     stderr=subprocess.PIPE)
+        say(says(transform, "its clock or this node's is wrong"),
+            f"with '{options}' it waits for a leader that refuses its time")
+        kbroker("topic", "alter", "clocks.out", "--delete-config",
+                "message.timestamp.before.max.ms")
+        ends("and continues", transform, 0)
+    equal("no good record is a dead letter", (values("clocks.out"), values("clocks.dead")),
+          ([b"a", b"c", b"d", b"d"], [b"b"]))
 
 
 def corrupt(name):
@@ -254,4 +299,4 @@ def corrupt(name):
 
 
 run_parts(stops, letters, causes, output, passing, orders, messages, quits, broken, breaks, outage,
-          trickles, filters, isolated, corrupt)
+          trickles, filters, isolated, lanes, clocks, corrupt)

@@ -39,12 +39,14 @@ enum kb_fault_kind {
  * struct kb_fault - the result of a run
  * @kind: the outcome
  * @number: the status of KB_FAULT_STATUS, or the errno of KB_FAULT_START
+ * @time: for a timestamp that the topic refuses, -1 if it is in the past, and 1 if in the future
  * @why: the cause, as a clause
  * @hint: a remedy, or ""
  */
 struct kb_fault {
 	enum kb_fault_kind kind;
 	int number;
+	int time;
 	char why[640];
 	char hint[400];
 };

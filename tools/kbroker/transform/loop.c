@@ -107,11 +107,6 @@ static void retry(struct transform *t, const char *what, const char *cause)
 	t->pause_ms = MIN(MAX(2 * t->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
 }
 
-static const char *cause_of(int err)
-{
-	return err == -ECANCELED ? "the transaction was aborted" : kbroker_strerror(err);
-}
-
 static bool is_unreadable(int err)
 {
 	return err == -EBADMSG || err == -EFBIG || err == -EOPNOTSUPP;
@@ -144,7 +139,7 @@ static void read_failed(struct transform *t, int err)
 		return;
 	}
 	if (!is_unreadable(err)) {
-		retry(t, "cannot read a batch", cause_of(err));
+		retry(t, "cannot read a batch", kb_outbox_cause(err));
 		return;
 	}
 	kb_fail(err, "see 'kbroker partition describe' and 'kbroker log check'",
@@ -167,17 +162,24 @@ static bool can_trace(struct transform *t, struct kb_outbox *refuser, int err)
 static void commit_failed(struct transform *t, int err)
 {
 	struct kb_outbox *refuser = t->circuit->refuser;
+	const char *cause = kb_outbox_cause(err);
 	char *what;
 
-	if (refuser &&
-	    (err == -EROFS || (kb_outbox_is_refusal(err) && !can_trace(t, refuser, err)))) {
+	/* Only output in JSON has timestamps of its own. The others are refused for a clock. */
+	if (refuser && err == -ETIME) {
+		if (refuser == &t->circuit->output && !refuser->lines) {
+			cause = "a timestamp is too far from the leader's clock";
+			refuser->probes = true;
+		}
+	} else if (refuser &&
+		   (err == -EROFS || (kb_outbox_is_refusal(err) && !can_trace(t, refuser, err)))) {
 		finish(t, kb_fail_errno(-err, "cannot produce to topic %s", refuser->dev.topic));
 		return;
 	}
 	/* Under a quota, a large batch can outlast its transaction. */
 	t->sift.limit = howmany(t->intake.records, 2);
 	what = refuser ? kb_asprintf("cannot produce to topic %s", refuser->dev.topic) : NULL;
-	retry(t, what ?: "cannot commit a batch", cause_of(err));
+	retry(t, what ?: "cannot commit a batch", cause);
 	free(what);
 }
 
@@ -344,7 +346,7 @@ static bool collect(struct transform *t)
 		until = kb_mono_ms() + t->options->linger_ms;
 		ret = kb_circuit_begin(t->circuit);
 		if (ret) {
-			retry(t, "cannot begin a transaction", cause_of(ret));
+			retry(t, "cannot begin a transaction", kb_outbox_cause(ret));
 			return false;
 		}
 		ret = take_rest(t, until);

@@ -142,17 +142,12 @@ static bool check_size(const struct kb_outbox *outbox, const struct kbroker_mess
 	return refuse(outbox, what, "max.message.bytes", fault);
 }
 
-static bool check_time(const struct kb_outbox *outbox, int64_t time, struct kb_fault *fault)
+/* Returns -1 if @time is too old by this node's clock, 1 if it is too new, and otherwise 0. */
+static int judge_time(const struct kb_outbox *outbox, int64_t time)
 {
 	int64_t age = time < 0 ? 0 : kb_now_ms() - time;
 
-	if (age > outbox->rules.before_ms)
-		return refuse(outbox, "such an old timestamp", "message.timestamp.before.max.ms",
-			      fault);
-	if (-age > outbox->rules.after_ms)
-		return refuse(outbox, "a timestamp so far in the future",
-			      "message.timestamp.after.max.ms", fault);
-	return true;
+	return age > outbox->rules.before_ms ? -1 : -age > outbox->rules.after_ms;
 }
 
 /* This skips ahead by the longest line that certainly fits. */
@@ -186,10 +181,12 @@ bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *messa
 			      fault);
 	if (message->headers_count > KBR_RECORD_HEADERS_MAX)
 		return refuse(outbox, "a record with so many headers", NULL, fault);
-	if (!check_time(outbox, message->timestamp, fault) ||
-	    !(outbox->lines ? check_lines(outbox, text, text + message->value_len, fault) :
+	if (!(outbox->lines ? check_lines(outbox, text, text + message->value_len, fault) :
 			      check_size(outbox, message, fault)))
 		return false;
+	/* The leader's clock decides. */
+	if (judge_time(outbox, message->timestamp))
+		outbox->probes = true;
 	kb_pile_add(&outbox->held, message);
 	return true;
 }
@@ -261,7 +258,26 @@ bool kb_outbox_is_refusal(int err)
 	       err == -EINVAL;
 }
 
-bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault)
+/* Sends an empty record with the current time to the partition of each record. */
+static int send_blanks(const struct kb_outbox *outbox, size_t from)
+{
+	struct kbroker_message blank = KBROKER_MESSAGE_INIT, message;
+	int err = 0;
+	size_t i;
+
+	blank.key = "";
+	blank.value = "";
+	for (i = from; i < outbox->held.count && !err; i++) {
+		message = kb_pile_get(&outbox->held, i);
+		blank.partition = route(outbox, &message);
+		err = kbroker_producer_send(outbox->producer, &blank, NULL);
+	}
+	return err;
+}
+
+/* Calls @send in a transaction that is aborted. Returns 0 or a negative errno. */
+static int try_write(const struct kb_outbox *outbox, size_t from,
+		     int (*send)(const struct kb_outbox *outbox, size_t from))
 {
 	struct kb_outbox probe = *outbox;
 	int transaction, err;
@@ -271,15 +287,68 @@ bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_faul
 	err = MIN(transaction, 0);
 	if (!err) {
 		probe.partitions = kbroker_producer_partitions(probe.producer);
-		err = send_from(&probe, from) ?: kbroker_producer_flush(probe.producer, -1);
+		err = send(&probe, from) ?: kbroker_producer_flush(probe.producer, -1);
 		kbroker_producer_abort(probe.producer, transaction);
 		close(transaction);
 	}
 	kbroker_producer_close(probe.producer);
+	return err;
+}
+
+/* Returns the timestamp that is furthest from @now, or @now if the records have none. */
+static int64_t find_far_time(const struct kb_outbox *outbox, size_t from, int64_t now)
+{
+	int64_t far = now, time;
+
+	for (; from < outbox->held.count; from++) {
+		time = kb_pile_get(&outbox->held, from).timestamp;
+		if (judge_time(outbox, time))
+			return time;
+		if (time >= 0 && llabs(time - now) > llabs(far - now))
+			far = time;
+	}
+	return far;
+}
+
+const char *kb_outbox_cause(int err)
+{
 	if (err == -ETIME)
-		return refuse(outbox, "a timestamp so far from the current time", NULL, fault);
-	return !err ||
-	       kb_fault_set(fault, kb_outbox_is_refusal(err) ? KB_FAULT_TOPIC : KB_FAULT_HALT,
-			    "cannot produce to topic %s: %s", outbox->dev.topic,
-			    kbroker_strerror(err));
+		return "a leader refuses the current time, so its clock or this node's is wrong";
+	return err == -ECANCELED ? "the transaction was aborted" : kbroker_strerror(err);
+}
+
+static bool probe_failed(const struct kb_outbox *outbox, enum kb_fault_kind kind, int err,
+			 struct kb_fault *fault)
+{
+	return kb_fault_set(fault, kind, "cannot produce to topic %s: %s", outbox->dev.topic,
+			    kb_outbox_cause(err));
+}
+
+static bool refuse_time(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault)
+{
+	int64_t now = kb_now_ms(), time = find_far_time(outbox, from, now);
+	bool old = time < now;
+
+	if (time == now)
+		return probe_failed(outbox, KB_FAULT_HALT, -ETIME, fault);
+	refuse(outbox, old ? "such an old timestamp" : "a timestamp so far in the future", NULL,
+	       fault);
+	fault->time = old ? -1 : 1;
+	return kb_fault_hint(fault, "%s, 'kbroker topic alter %s --config %s=N' changes the limit",
+			     "if the broker's clock is right", outbox->dev.topic,
+			     old ? "message.timestamp.before.max.ms" :
+				   "message.timestamp.after.max.ms");
+}
+
+bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault)
+{
+	int err = try_write(outbox, from, send_from), other;
+
+	if (!err)
+		return true;
+	other = kb_outbox_is_refusal(err) ? try_write(outbox, from, send_blanks) : err;
+	if (other)
+		return probe_failed(outbox, KB_FAULT_HALT, other, fault);
+	return err == -ETIME ? refuse_time(outbox, from, fault) :
+	       probe_failed(outbox, KB_FAULT_TOPIC, err, fault);
 }

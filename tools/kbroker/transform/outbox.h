@@ -5,7 +5,8 @@
  * A record that the topic refuses would abort the transaction, and the refusal would not tell which
  * input has caused it. So each record is checked against the topic's rules when it is added. If
  * the broker still refuses a batch, the output of each run is probed: it is written in a
- * transaction of its own, which is aborted.
+ * transaction of its own, which is aborted. A refusal counts against the output only if the same
+ * partitions accept an empty record with the current time.
  */
 #ifndef KBROKER_TOOL_TRANSFORM_OUTBOX_H
 #define KBROKER_TOOL_TRANSFORM_OUTBOX_H
@@ -39,7 +40,7 @@ struct kb_topic_rules {
  * @producer: NULL while the topic is closed
  * @rules: its rules
  * @partitions: its partitions at the last write, or 0
- * @probes: the broker has refused records that @rules accept
+ * @probes: the broker has refused records that @rules accept, or a timestamp looks out of range
  * @held: the records that wait, each with the partition of its input
  */
 struct kb_outbox {
@@ -63,8 +64,10 @@ bool kb_outbox_review(struct kb_outbox *outbox, int refusal);
 /* Adds a record, or for &kb_outbox.lines a text. Otherwise it sets @fault, and returns false. */
 bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *message,
 		   struct kb_fault *fault);
-/* Whether the negative errno @err of a write is due to the records themselves */
+/* Whether the negative errno @err of a write can be due to the records themselves */
 bool kb_outbox_is_refusal(int err);
+/* Describes the negative errno @err of a transaction, or of a write that no record has caused. */
+const char *kb_outbox_cause(int err);
 /* Probes the records from index @from on. If that fails, it sets @fault, and returns false. */
 bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault);
 /* Writes the records in the producer's transaction. Returns 0 or a negative errno. */

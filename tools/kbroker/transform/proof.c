@@ -23,6 +23,7 @@
  * struct search - one search
  * @proof: gets the record that is found
  * @apply: the command
+ * @partition: that of the suspect; the command and its output may depend on it
  * @needs_output: a success without output does not count
  * @fault: the result of the last trial
  * @seen: the records that were tried or left out
@@ -32,6 +33,7 @@
 struct search {
 	struct kb_proof *proof;
 	struct kb_apply *apply;
+	int32_t partition;
 	bool needs_output;
 	struct kb_fault fault;
 	size_t seen;
@@ -50,8 +52,8 @@ void kb_proof_note(struct kb_proof *proof, const struct kb_slice *slice)
 
 bool kb_proof_needs_output(const struct kb_apply *apply, const struct kb_fault *fault)
 {
-	return apply->runner.options->dead_letters &&
-	       (fault->kind == KB_FAULT_OUTPUT || fault->kind == KB_FAULT_TOPIC);
+	return fault->time || (apply->runner.options->dead_letters &&
+			       (fault->kind == KB_FAULT_OUTPUT || fault->kind == KB_FAULT_TOPIC));
 }
 
 static bool is_over(const struct search *search)
@@ -61,7 +63,7 @@ static bool is_over(const struct search *search)
 
 static bool try_slice(struct search *search, struct kb_slice *slice)
 {
-	slice->partition = kb_pile_get(slice->pile, slice->from).partition;
+	slice->partition = search->partition;
 	search->tried++;
 	if (!kb_apply_try(search->apply, slice, &search->fault)) {
 		search->timeouts += search->fault.kind == KB_FAULT_TIMEOUT;
@@ -171,12 +173,15 @@ static bool try_others(struct search *search, const struct kb_lane *lane, bool n
 bool kb_proof_blames(struct kb_proof *proof, struct kb_apply *apply, const struct kb_intake *intake,
 		     const struct kb_lane *lane, struct kb_fault *fault)
 {
-	struct search search = { proof, apply, kb_proof_needs_output(apply, fault) };
-	bool recent = proof->blamed < BLAMED_MAX;
+	struct search search = {
+		proof, apply, lane->partition, kb_proof_needs_output(apply, fault)
+	};
+	/* A clock that is behind accepts older records, so only a newer one shows that it is not. */
+	bool any = fault->time <= 0, recent = any && proof->blamed < BLAMED_MAX;
 
 	if ((recent && try_pile(&search, &proof->sample, 0, 1)) ||
-	    try_later(&search, intake, lane) || (recent && try_others(&search, lane, false)) ||
-	    try_others(&search, lane, true)) {
+	    (any && try_later(&search, intake, lane)) ||
+	    (recent && try_others(&search, lane, false)) || try_others(&search, lane, true)) {
 		proof->blamed++;
 		return true;
 	}

@@ -30,7 +30,7 @@ bool kb_proof_needs_output(const struct kb_apply *apply, const struct kb_fault *
  * @intake: the batch of @lane
  * @fault: the failure; it is replaced if a trial has to end the batch
  *
- * Return: true if the command succeeds for another record.
+ * Return: true if the command succeeds for another record in its place, as a record of @lane.
  */
 bool kb_proof_blames(struct kb_proof *proof, struct kb_apply *apply, const struct kb_intake *intake,
 		     const struct kb_lane *lane, struct kb_fault *fault);
