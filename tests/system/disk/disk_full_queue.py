@@ -3,13 +3,16 @@
 """Groups on a full disk go on with the reserve, and say why they stop when it is used up (J2 and J12 of the ABI text)."""
 import os
 import subprocess
+from pathlib import Path
 
 from cluster_nodes import fill, has_loop_devices
 from device_lib import kbroker, run, topic
 from queue_lib import Worker, numbered, outcome, put
 from queue_view_lib import described
 from tap import equal, say, skip_all
+from transform_lib import drain, outputs, values
 from waits import comes_true
+from work_lib import ends, says
 
 DISK = "/run/full-queue"
 RESERVE = f"{DISK}/dir/.reserve"
@@ -75,6 +78,25 @@ def without_reserve():
     say(comes_true(lambda: os.path.getsize(RESERVE) == 5 * MIB), "and the reserve is filled again")
 
 
+def transform():
+    """Its output has 16 MB, and room for that comes in portions."""
+    topic("x")
+    outputs("x")
+    put("x", *numbered(8000))
+    fill(f"{DISK}/ballast")
+    copy = None
+    for portion in 8, 3, 3:
+        os.truncate(f"{DISK}/ballast", os.path.getsize(f"{DISK}/ballast") - portion * MIB)
+        copy = copy or drain("x", "", """awk '{printf "%02000d\\n", $1}'""")
+        if portion == 8 or says(copy, "committed again"):
+            say(says(copy, "trying again"), "a transform waits on a full disk")
+    os.unlink(f"{DISK}/ballast")
+    ends("and finishes when it has room", copy, 0)
+    equal("with each record once", list(map(int, values("x.out"))), list(range(8000)))
+    size = sum(each.stat().st_size for each in Path(DISK).glob("**/x.out-0/*.log"))
+    say(size < 19 * 10**6, "and little aborted output", size)
+
+
 def main():
     kbroker("broker", "stop")
     os.makedirs(DISK)
@@ -90,6 +112,7 @@ def main():
         topic("t")
         with_reserve()
         without_reserve()
+        transform()
     finally:
         command("broker", "stop")
         subprocess.run(("umount", DISK), check=True)

@@ -22,6 +22,7 @@
 #include "lib/member.h"
 #include "transform/inquiry.h"
 #include "transform/loop.h"
+#include "transform/pace.h"
 #include "transform/sift.h"
 #include "work/loop.h"
 
@@ -45,6 +46,7 @@
  * @circuit: the devices
  * @intake: the batch
  * @sift: the command
+ * @pace: limits the output of a batch
  * @opened: the devices have been open
  * @restoring: the restore of the input is unfinished
  * @trouble: the last failure that was reported since a commit, or NULL
@@ -57,6 +59,7 @@ struct transform {
 	struct kb_circuit *circuit;
 	struct kb_intake intake;
 	struct kb_sift sift;
+	struct kb_pace pace;
 	bool opened;
 	bool restoring;
 	char *trouble;
@@ -176,8 +179,7 @@ static void commit_failed(struct transform *t, int err)
 		finish(t, kb_fail_errno(-err, "cannot produce to topic %s", refuser->dev.topic));
 		return;
 	}
-	/* Under a quota, a large batch can outlast its transaction. */
-	t->sift.limit = howmany(t->intake.records, 2);
+	t->sift.limit = kb_pace_failed(&t->pace, t->intake.records);
 	what = refuser ? kb_asprintf("cannot produce to topic %s", refuser->dev.topic) : NULL;
 	retry(t, what ?: "cannot commit a batch", cause);
 	free(what);
@@ -356,14 +358,27 @@ static bool collect(struct transform *t)
 	return !ret && t->intake.records && !kb_interrupted();
 }
 
-static void note_commit(struct transform *t)
+/* Returns 0 or a negative errno. */
+static int commit(struct transform *t)
 {
+	size_t bytes = kb_pile_size(&t->circuit->output.held) +
+		       kb_pile_size(&t->circuit->dead.outbox.held), records = 0, most, i;
+	int64_t began = kb_mono_ms();
+	int err = kb_circuit_commit(t->circuit, &t->intake);
+
+	if (err)
+		return err;
+	for (i = 0; i < t->intake.count; i++)
+		records += t->intake.lanes[i].done;
+	most = kb_pace_committed(&t->pace, records, bytes, kb_mono_ms() - began);
+	t->sift.limit = MIN(t->sift.limit, most);
 	if (t->trouble)
 		kb_remark("batches are being committed again");
 	free(t->trouble);
 	t->trouble = NULL;
 	t->pause_ms = 0;
 	t->circuit->output.probes = false;
+	return 0;
 }
 
 static void process(struct transform *t)
@@ -376,11 +391,8 @@ static void process(struct transform *t)
 	t->sift.apply.runner.member = kbroker_member_fd(t->circuit->member);
 	end = kb_sift_run(&t->sift, &t->intake);
 	/* The lanes are finished in order, so the first one shows whether any record is. */
-	if (t->intake.lanes[0].done) {
-		err = kb_circuit_commit(t->circuit, &t->intake);
-		if (!err)
-			note_commit(t);
-	}
+	if (t->intake.lanes[0].done)
+		err = commit(t);
 	if (err)
 		commit_failed(t, err);
 	else if (end >= KB_SIFT_BAD)
