@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """The formats, partitions and options of "kbroker transform"."""
-import contextlib
 import json
 import shutil
 import subprocess
@@ -15,10 +14,8 @@ from tap import equal, say, skip
 from transform_lib import described, drain, outputs, produce, start, stored, values
 from txn_client import Producer
 from waits import wait_for
-from work_lib import ends
+from work_lib import ends, says
 
-# libkbroker itself waits this long for missing partitions.
-SHARE_SECONDS = 5
 RECORDS = ({"key": "k", "payload": "two\nlines", "headers": ["h", "1", "null", None], "ts": 5},
            {"key_base64": "/wA=", "payload_base64": "AP8K", "ts": 6},
            {"key": "", "payload": None, "ts": 7})
@@ -126,8 +123,8 @@ def withheld(name):
     client.init(60000)
     client.commit_offset((name, 0), 1, 60)
     transform = drain(name, "", "cat")
-    with contextlib.suppress(subprocess.TimeoutExpired):
-        transform.wait(SHARE_SECONDS + 1)
+    say(says(transform, "waiting for topic withheld: partition 0 has no owner"),
+        "a long wait for records names its partition and its cause")
     equal("--idle waits for a partition whose offset is in a transaction", transform.poll(), None)
     client.end(True)
     client.close()

@@ -5,9 +5,11 @@
 """Copies of "kbroker transform --idle" on several nodes do not wait for each other for ever."""
 import subprocess
 
-from cluster_nodes import Node, run, whole
-from tap import equal
+from cluster_nodes import Node, leader_of, run, whole
+from tap import equal, say
 from txn_member_lib import fill, output
+from waits import wait_for
+from work_lib import ends, says
 
 PARTITIONS = 4
 
@@ -37,6 +39,21 @@ def main(nodes):
     equal("and outside of the brokers' network namespaces", drain(inside=False), [0] * 3)
     stays.terminate()
     stays.wait(60)
+
+    nodes[0].run("topic", "create", "lone", "--partitions", "3", "--replication-factor", "1")
+    for index in range(3):
+        wait_for(lambda: leader_of(nodes, "lone", index))
+    lost = [leader_of(nodes, "lone", index) for index in range(3)].index(nodes[2].id)
+    nodes[2].link("down")
+    wait_for(lambda: leader_of(nodes[:2], "lone", lost) is None)
+    waiting = subprocess.Popen(["kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name,
+                                "transform", "t.in", "lone", "-G", "h", "--idle", "1s", "cat"],
+                               stderr=subprocess.PIPE, text=True)
+    say(says(waiting, f"waiting for topic lone: partition {lost} has no leader"),
+        "a write that waits names its partition and the cause")
+    nodes[2].link("up")
+    said = ends("it continues with the leader", waiting, 0)
+    say("topic lone: partition" not in said, "and has said so once", said)
 
 
 Node.configs = ("offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3")

@@ -23,6 +23,8 @@ from tap import diag, equal, say
 from tier_client import cat, end_of, fetched, list_offset, start_cat, take
 from tier_lib import (alter, device, each_part, in_state, lines, numbered, offload, offloaded,
                       run_s3, tiered, values)
+from transform_lib import drain, outputs
+from work_lib import ends, says
 from waits import comes_true, wait_for
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -182,13 +184,18 @@ def stalled(name, *_):
 def hung(name, service, _):
     path = tiered(name)
     offload(name, 100)
+    outputs(name)
     service.process.send_signal(signal.SIGSTOP)
     try:
         began, reader = time.monotonic(), start_cat(path)
+        transform = drain(name, "", "cat")
         in_state(name, "failing")
         took = time.monotonic() - began
+        say(says(transform, "partition 0 has its next records in the tier"),
+            "a transform says why it waits")
     finally:
         service.process.send_signal(signal.SIGCONT)
+    ends("and continues with the service", transform, 0)
     say(10 <= took < 15, "a service that does not answer is reported within 15 seconds", took)
     equal("the reader continues with the service", end_of(reader), (lines(0, 100), b""))
     in_state(name, "ok")

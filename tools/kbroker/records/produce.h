@@ -180,6 +180,8 @@ void kb_schedule_check_header(struct produce *p, const struct kbroker_message *m
 /* produce_wait.c */
 struct kb_produce_watch *kb_produce_watch(const struct produce *p, bool progress);
 void kb_produce_unwatch(struct kb_produce_watch *watch);
+struct kb_nl_msg;
+char *kb_produce_obstacle(const struct kb_nl_msg *msg, int64_t min_isr);
 
 /* produce_text.c */
 int kb_produce_text(struct produce *p, const char *text, size_t len);

@@ -36,25 +36,32 @@ struct kb_produce_watch {
 	char *cause;
 };
 
-static void take_partition(const struct kb_nl_msg *msg, void *arg)
+/** kb_produce_obstacle() - why the partition in @msg cannot commit, or NULL; free it */
+char *kb_produce_obstacle(const struct kb_nl_msg *msg, int64_t min_isr)
 {
 	int32_t index = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
-	struct kb_produce_watch *watch = arg;
 	int replicas = 0, in_sync = 0, rem;
 	struct nlattr *attr;
 
-	if (watch->cause || (watch->partition >= 0 && index != watch->partition))
-		return;
 	nla_for_each_attr(attr, msg->head, msg->len, rem) {
 		replicas += nla_type(attr) == KBROKER_A_PARTITION_REPLICA;
 		in_sync += nla_type(attr) == KBROKER_A_PARTITION_ISR;
 	}
 	if (kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_LEADER]) < 0)
-		watch->cause = kb_asprintf("partition %d has no leader", index);
-	else if (in_sync < replicas && in_sync < watch->min_isr)
-		watch->cause = kb_asprintf("partition %d has %d of %d replicas in sync (%s=%d)",
-					   index, in_sync, replicas, "min.insync.replicas",
-					   (int)watch->min_isr);
+		return kb_asprintf("partition %d has no leader", index);
+	if (in_sync < replicas && in_sync < min_isr)
+		return kb_asprintf("partition %d has %d of %d replicas in sync (%s=%d)", index,
+				   in_sync, replicas, "min.insync.replicas", (int)min_isr);
+	return NULL;
+}
+
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	int32_t index = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
+	struct kb_produce_watch *watch = arg;
+
+	if (!watch->cause && (watch->partition < 0 || index == watch->partition))
+		watch->cause = kb_produce_obstacle(msg, watch->min_isr);
 }
 
 /* Set @watch->cause if a partition cannot commit. Returns false if the broker does not answer. */

@@ -7,6 +7,7 @@
 #include "lib/member.h"
 #include "records/transaction.h"
 #include "transform/circuit.h"
+#include "transform/stall.h"
 
 /* The default time-out of a transaction */
 #define TRANSACTION_MS	60000
@@ -76,6 +77,7 @@ int kb_circuit_open(struct kb_circuit *circuit)
 	if (kb_outbox_open(&circuit->output) ||
 	    (circuit->options->dead_letters && kb_outbox_open(&circuit->dead.outbox)))
 		return KB_REFUSED;
+	kb_stall_enter(KB_WAIT_TRANSACTION, circuit->options->output);
 	transaction = kbroker_producer_begin(circuit->output.producer, 0);
 	if (transaction < 0)
 		return kb_transaction_refused(-transaction, TRANSACTION_MS);
@@ -95,10 +97,12 @@ void kb_circuit_close(struct kb_circuit *circuit)
 	kb_dead_finish(&circuit->dead, false);
 	kb_outbox_close(&circuit->dead.outbox);
 	kb_outbox_close(&circuit->output);
+	kb_stall_enter(KB_WAIT_NONE, NULL);
 }
 
 int kb_circuit_begin(struct kb_circuit *circuit)
 {
+	kb_stall_enter(KB_WAIT_TRANSACTION, circuit->options->output);
 	return open_transaction(circuit) ?:
 	       kbroker_member_join(circuit->member, circuit->transaction);
 }
@@ -139,8 +143,9 @@ int kb_circuit_commit(struct kb_circuit *circuit, const struct kb_intake *intake
 
 	circuit->refuser = NULL;
 	err = rewind_unfinished(circuit, intake) ?: write_outbox(circuit, &circuit->output) ?:
-	      write_letters(circuit) ?:
-	      kbroker_producer_commit(circuit->output.producer, circuit->transaction);
+	      write_letters(circuit);
+	kb_stall_enter(KB_WAIT_TRANSACTION, circuit->options->output);
+	err = err ?: kbroker_producer_commit(circuit->output.producer, circuit->transaction);
 	kb_dead_finish(&circuit->dead, !err);
 	return err ?: close_transaction(circuit);
 }

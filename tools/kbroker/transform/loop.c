@@ -24,6 +24,7 @@
 #include "transform/loop.h"
 #include "transform/pace.h"
 #include "transform/sift.h"
+#include "transform/stall.h"
 #include "work/loop.h"
 
 /* The first batch is small, because the speed of the command is not known yet. */
@@ -343,6 +344,7 @@ static bool collect(struct transform *t)
 	int ret;
 
 	kb_intake_clear(&t->intake, KEPT_BATCHES * (size_t)t->options->batch_bytes);
+	kb_stall_enter(KB_WAIT_READ, NULL);
 	ret = take_first(t);
 	if (ret > 0) {
 		until = kb_mono_ms() + t->options->linger_ms;
@@ -351,6 +353,7 @@ static bool collect(struct transform *t)
 			retry(t, "cannot begin a transaction", kb_outbox_cause(ret));
 			return false;
 		}
+		kb_stall_enter(KB_WAIT_NONE, NULL);
 		ret = take_rest(t, until);
 	}
 	if (ret)
@@ -372,6 +375,7 @@ static int commit(struct transform *t)
 		records += t->intake.lanes[i].done;
 	most = kb_pace_committed(&t->pace, records, bytes, kb_mono_ms() - began);
 	t->sift.limit = MIN(t->sift.limit, most);
+	kb_stall_committed();
 	if (t->trouble)
 		kb_remark("batches are being committed again");
 	free(t->trouble);
@@ -420,9 +424,12 @@ int kb_transform_run(struct kb_circuit *circuit)
 
 	setenv("KBROKER_TOPIC", options->input, 1);
 	setenv("KBROKER_GROUP", options->group, 1);
+	/* Adding a variable later could move the environment while another thread reads it. */
+	setenv("KBROKER_PARTITION", "", 1);
 	if (kb_runner_init(&t.sift.apply.runner, options))
 		finish(&t, KB_REFUSED);
 	kb_signals_catch();
+	kb_stall_start(options, circuit->input.dir);
 	while (!t.ended && !kb_interrupted()) {
 		if (!circuit->member)
 			open_circuit(&t);
@@ -430,6 +437,7 @@ int kb_transform_run(struct kb_circuit *circuit)
 			process(&t);
 	}
 	kb_circuit_close(circuit);
+	kb_stall_stop();
 	kb_runner_release(&t.sift.apply.runner);
 	kb_sentinel_forget(&t.sift.apply.sentinel);
 	kb_pile_free(&t.sift.proof.sample);

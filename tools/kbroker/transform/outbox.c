@@ -16,6 +16,7 @@
 #include "lib/lib.h"
 #include "transform/options.h"
 #include "transform/outbox.h"
+#include "transform/stall.h"
 
 /* The records are flushed as soon as all were sent, so a batch can wait until it is full. */
 #define LINGER_MS	1000
@@ -236,6 +237,7 @@ static int send_from(const struct kb_outbox *outbox, size_t from)
 	for (i = from; i < outbox->held.count && !err; i++) {
 		message = kb_pile_get(&outbox->held, i);
 		message.partition = route(outbox, &message);
+		kb_stall_sent(message.partition);
 		err = outbox->lines ? send_lines(outbox->producer, &message) :
 		      kbroker_producer_send(outbox->producer, &message, NULL);
 	}
@@ -247,6 +249,7 @@ int kb_outbox_write(struct kb_outbox *outbox)
 	int err;
 
 	count_partitions(outbox);
+	kb_stall_enter(KB_WAIT_WRITE, outbox->dev.topic);
 	err = send_from(outbox, 0);
 	kb_pile_cut(&outbox->held, 0);
 	return err ?: kbroker_producer_flush(outbox->producer, -1);
@@ -270,6 +273,7 @@ static int send_blanks(const struct kb_outbox *outbox, size_t from)
 	for (i = from; i < outbox->held.count && !err; i++) {
 		message = kb_pile_get(&outbox->held, i);
 		blank.partition = route(outbox, &message);
+		kb_stall_sent(blank.partition);
 		err = kbroker_producer_send(outbox->producer, &blank, NULL);
 	}
 	return err;
@@ -283,15 +287,19 @@ static int try_write(const struct kb_outbox *outbox, size_t from,
 	int transaction, err;
 
 	probe.producer = NULL;
+	kb_stall_enter(KB_WAIT_TRANSACTION, outbox->dev.topic);
 	transaction = open_producer(&probe) ?: kbroker_producer_begin(probe.producer, 0);
 	err = MIN(transaction, 0);
 	if (!err) {
 		probe.partitions = kbroker_producer_partitions(probe.producer);
+		kb_stall_enter(KB_WAIT_WRITE, outbox->dev.topic);
 		err = send(&probe, from) ?: kbroker_producer_flush(probe.producer, -1);
+		kb_stall_enter(KB_WAIT_TRANSACTION, outbox->dev.topic);
 		kbroker_producer_abort(probe.producer, transaction);
 		close(transaction);
 	}
 	kbroker_producer_close(probe.producer);
+	kb_stall_enter(KB_WAIT_NONE, NULL);
 	return err;
 }
 
