@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """How "kbroker transform" finds bad records, and tells them from a broken command."""
 import glob
+import json
 import re
 import shlex
 import shutil
@@ -57,6 +58,36 @@ def letters(name):
     put(name, b"bad" * 1000)
     ends("it stops at a letter that the topic refuses", drain(name, "DEAD", PICKY), 65,
          "letters/0/7", "cannot be a dead letter", "max.message.bytes")
+
+
+def redrives(name):
+    kbroker("topic", "alter", name, "--partitions", "3")
+    outputs(name, partitions=3)
+    words = "group", "redrive", name, "--dead-letters", "redrives.dead"
+
+    def redrive(*options):
+        return json.loads(kbroker(*words, "--json", *options))[0]["redriven"]
+
+    for p in range(3):
+        produce(name, {"partition": p, "payload": "good"},
+                {"partition": p, "key": f"k{p}", "payload": f"bad{p}", "headers": ["h", "1"]})
+    drain(name, "DEAD", PICKY).communicate(timeout=60)
+    equal("a dry run counts the dead letters of a transform", redrive("--dry-run"), 3)
+    equal("each is redriven once", [redrive("--key", "k1"), redrive(), redrive()], [1, 2, 0])
+    equal("to its own partition, with its own key and headers",
+          [[(each["key"], each["value"], len(each["headers"])) for each in stored(name, p)[2:]]
+           for p in range(3)], [[(b"k%d" % p, b"bad%d" % p, 1)] for p in range(3)])
+    drain(name, "DEAD", "exec sed /bad2/q3").communicate(timeout=60)
+    equal("a record that fails again has one set of headers",
+          [len(each["headers"]) for each in stored("redrives.dead")], [7] * 4)
+    runs = [subprocess.Popen(("kbroker", *words), stdout=subprocess.DEVNULL) for _ in range(3)]
+    equal("several runs at once succeed", [each.wait(60) for each in runs], [0] * 3)
+    ends("the corrected command gets it", drain(name, "", "cat"), 0)
+    equal("and each record has its output once", [values("redrives.out", p) for p in range(3)],
+          [[b"good", b"bad%d" % p] for p in range(3)])
+    kbroker("topic", "alter", name, "--config", "cleanup.policy=compact")
+    ends("a compacted input is refused",
+         subprocess.Popen(("kbroker", *words), stderr=subprocess.PIPE, text=True), 1, "compacted")
 
 
 def causes(name):
@@ -298,5 +329,5 @@ def corrupt(name):
          "cannot read the next record")
 
 
-run_parts(stops, letters, causes, output, passing, orders, messages, quits, broken, breaks, outage,
-          trickles, filters, isolated, lanes, clocks, corrupt)
+run_parts(stops, letters, redrives, causes, output, passing, orders, messages, quits, broken,
+          breaks, outage, trickles, filters, isolated, lanes, clocks, corrupt)

@@ -634,7 +634,7 @@ const struct kb_cmd kb_cmds_group[] = {
 	  kb_group_purge_opts, kb_group_purge },
 	{ "cancel", "GROUP JOB", "discard one job in a queue", kb_group_job_opts, kb_group_cancel },
 	{ "release", "GROUP JOB", "make a held or delayed job available now", kb_group_job_opts, kb_group_release },
-	{ "redrive", "GROUP", "redeliver a share group's dead letters to its workers",
+	{ "redrive", "GROUP", "retry the dead letters of a share group or a transform",
 	  kb_group_redrive_opts,
 	  kb_group_redrive },
 	{ "delete", "GROUP...", "delete inactive groups, or some of their offsets", delete_opts,

@@ -6,6 +6,8 @@
  * alone. The bookmarks, the committed offsets of a consumer group on the dead-letter topic, say how far
  * the command has come. They move only when the jobs are on disk, so a crash repeats and loses none.
  * A bookmark stays at the first letter that is left; redriven.h has the letters behind it.
+ *
+ * A transform cannot read single records again, so resend.h writes its letters to its input.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -18,7 +20,7 @@
 #include "codec/dead_letter.h"
 #include "groups/letter_choice.h"
 #include "groups/queue.h"
-#include "groups/redriven.h"
+#include "groups/resend.h"
 #include "kernel/device.h"
 #include "kernel/objects.h"
 
@@ -31,6 +33,7 @@
 
 const struct kb_opt kb_group_redrive_opts[] = {
 	{ "topic", 't', "TOPIC", "only the jobs of this topic (default: of all topics of the group)" },
+	{ "dead-letters", 0, "TOPIC", "the dead-letter topic of a transform (required for one)" },
 	{ "partition", 'p', "LIST", "only the jobs of these partitions, like 0,2,5-7" },
 	{ "offset", 'o', "LIST", "only the jobs with these offsets, like 17,20-29" },
 	{ "job", 0, "JOB", "only this job, like 0:17 or TOPIC/0/17; repeat it to allow several" },
@@ -76,7 +79,8 @@ struct box {
  * struct source - a topic of the group
  * @dev: the topic
  * @reader: reads it
- * @worker: its queue; NULL with --dry-run
+ * @worker: its queue; NULL with --dry-run, and for a transform
+ * @resend: writes it, for a transform
  * @marker: name of the group that has its bookmarks
  * @marks: that group, if it exists
  * @seen: tree of the jobs that this run has given back
@@ -85,6 +89,7 @@ struct source {
 	struct kb_topic_dev dev;
 	struct kbroker_consumer *reader;
 	struct kbroker_worker *worker;
+	struct kb_resend resend;
 	char marker[KBROKER_GROUP_NAME_MAX + 1];
 	struct kb_groups marks;
 	void *seen;
@@ -92,7 +97,9 @@ struct source {
 
 /**
  * struct redrive - the state of the command
- * @group: name of the share group
+ * @group: name of the group
+ * @transform_box: the dead-letter topic if the group is a transform's, otherwise NULL
+ * @dry: --dry-run
  * @timeout_ms: --timeout
  * @choice: which letters are redriven
  * @damaged: chosen letters that were left because their records cannot be read
@@ -104,6 +111,8 @@ struct source {
  */
 struct redrive {
 	const char *group;
+	const char *transform_box;
+	bool dry;
 	int64_t timeout_ms;
 	struct kb_letter_choice choice;
 	int64_t damaged;
@@ -171,20 +180,17 @@ static int load_place(struct redrive *r, const struct box *box, struct place *pl
 	if (place->mark >= 0)
 		return KB_OK;
 	/* The notes end with their bookmark, which is deleted with its group or with the dead-letter topic. */
-	if (r->source.worker && kb_redriven_withdraw(&place->notes))
+	if (!r->dry && kb_redriven_withdraw(&place->notes))
 		return KB_REFUSED;
 	kb_offset_set_clear(&place->notes.noted);
 	place->mark = 0;
 	return KB_OK;
 }
 
-static int set_mark(struct redrive *r, const struct box *box, struct place *place)
+static int store_jobs(struct redrive *r, struct place *place)
 {
-	struct nl_msg *msg;
 	int err;
 
-	if (!r->source.worker)
-		return KB_OK;
 	do {
 		err = kbroker_worker_commit(r->source.worker);
 	} while (err == -EINTR);
@@ -192,7 +198,17 @@ static int set_mark(struct redrive *r, const struct box *box, struct place *plac
 		return kb_fail(err, "run the command again; it repeats the last jobs",
 			       "cannot store the jobs of group %s: %s", r->group,
 			       err == -ESTALE ? "a partition has changed its leader" : kb_errno_cause(err));
-	if (kb_redriven_store(&place->notes))
+	return kb_redriven_store(&place->notes);
+}
+
+static int set_mark(struct redrive *r, struct box *box, struct place *place)
+{
+	struct nl_msg *msg;
+
+	if (r->dry)
+		return KB_OK;
+	if (r->transform_box ? kb_resend_commit(&r->source.resend, &place->notes, &box->redriven) :
+			       store_jobs(r, place))
 		return KB_REFUSED;
 	msg = kb_group_request(&r->nl, KBROKER_CMD_GROUP_OFFSET_SET, 0, r->source.marker);
 	kb_group_put_offset(msg, box->name, place->partition, &place->mark);
@@ -318,6 +334,23 @@ static int redrive_letter(struct redrive *r, struct box *box, struct place *plac
 	return KB_OK;
 }
 
+static int resend_letter(struct redrive *r, struct box *box, struct place *place,
+			 const struct kb_letter *letter)
+{
+	if (kb_interrupted())
+		return refused(r, &letter->job, EINTR);
+	if (kb_opt_has("verbose"))
+		print_letter(r, letter);
+	if ((uint32_t)letter->job.partition >= kbroker_consumer_partitions(r->source.reader))
+		return kb_fail(ERANGE, "add partitions, or select other letters with --partition",
+			       "topic %s no longer has partition %" PRId32, r->source.dev.topic,
+			       letter->job.partition);
+	if (!r->dry)
+		return kb_resend_add(&r->source.resend, letter, &place->notes);
+	box->redriven++;
+	return KB_OK;
+}
+
 /* ---- one dead-letter topic ---- */
 
 static int unreadable(const char *topic, int err)
@@ -341,7 +374,8 @@ static int redrive_letters(struct redrive *r, struct box *box, struct place *pla
 			/* The first time shows that the bookmark can be written, before a job depends on it. */
 			if (count++ % STEP == 0 && set_mark(r, box, place))
 				return KB_REFUSED;
-			ret = redrive_letter(r, box, place, &letter);
+			ret = r->transform_box ? resend_letter(r, box, place, &letter) :
+			      redrive_letter(r, box, place, &letter);
 			if (ret != KB_OK)
 				break;
 		}
@@ -380,7 +414,7 @@ static int open_box(struct redrive *r, struct box *box)
 	char *type;
 
 	if (err)
-		return err == -ENOENT ? KB_OK : unreadable(box->name, err);
+		return err == -ENOENT && !r->transform_box ? KB_OK : unreadable(box->name, err);
 	type = kb_config_value(&r->nl, box->name, "message.timestamp.type");
 	box->restamped = type && !strcmp(type, "LogAppendTime");
 	free(type);
@@ -405,7 +439,7 @@ static void report(struct redrive *r, const struct box *box)
 		kb_json_object_end(&r->js);
 	} else {
 		printf("%s: %" PRId64 " job%s %s from %s", topic, box->redriven, box->redriven == 1 ? "" : "s",
-		       r->source.worker ? "redriven" : "would be redriven", box->name);
+		       r->dry ? "would be redriven" : "redriven", box->name);
 		if (box->repeated)
 			printf(", %" PRId64 " back in the queue already", box->repeated);
 		if (box->left)
@@ -439,25 +473,43 @@ static int redrive_box(struct redrive *r, struct box *box)
 
 /* ---- the topics of the group ---- */
 
+/* In a compacted topic, the old value of a letter would replace a newer one. */
+static int open_input(struct redrive *r, const char *topic)
+{
+	char *policy = kb_config_value(&r->nl, topic, "cleanup.policy");
+	bool compacted = policy && strstr(policy, "compact");
+
+	free(policy);
+	if (compacted)
+		return kb_fail(EINVAL, "produce the current values of their keys again",
+			       "topic %s is compacted, so dead letters could replace newer values",
+			       topic);
+	return r->dry ? KB_OK : kb_resend_open(&r->source.resend, &r->source.dev, r->root);
+}
+
 static int open_source(struct redrive *r, const char *topic)
 {
 	struct kbroker_worker_config config = KBROKER_WORKER_CONFIG_INIT;
 	struct source *source = &r->source;
 	int err;
 
-	if (kb_topic_dev_find(topic, &source->dev) || load_marks(r))
+	if (kb_topic_dev_find(topic, &source->dev) || (r->transform_box && open_input(r, topic)) ||
+	    load_marks(r))
 		return KB_REFUSED;
 	err = open_reader(r, topic, &source->reader);
 	if (err)
 		return unreadable(topic, err);
+	if (r->dry || r->transform_box)
+		return KB_OK;
 	config.mount = r->root;
-	err = kb_opt_has("dry-run") ? 0 : kbroker_worker_open(&source->worker, topic, r->group, &config);
+	err = kbroker_worker_open(&source->worker, topic, r->group, &config);
 	return err ? kb_queue_refused(&source->dev, r->group, -err) : KB_OK;
 }
 
 static void close_source(struct source *source)
 {
 	kbroker_worker_close(source->worker);
+	kb_resend_close(&source->resend);
 	kbroker_consumer_close(source->reader);
 	kb_groups_free(&source->marks);
 	kb_topic_dev_release(&source->dev);
@@ -470,7 +522,7 @@ static int redrive_topic(struct redrive *r, const char *topic, const char *confi
 {
 	struct kbr_str group = { .at = r->group, .len = (int)strlen(r->group) };
 	char usual[KBR_TOPIC_NAME_MAX + 1];
-	struct box boxes[] = { { usual }, { configured } };
+	struct box boxes[] = { { r->transform_box ?: usual }, { configured } };
 	int ret = open_source(r, topic), count, i;
 
 	kbr_dead_letter_topic(usual, topic, &group);
@@ -498,10 +550,12 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 		const struct kb_group_offset *at = &group->offsets[i];
 
 		/* A replica that is behind would make the records of letters look gone. */
-		if (KB_QUEUE(at->queue, LEADER_ERROR) > 0 && (!only || !strcmp(only, at->topic)))
+		if (group->share && KB_QUEUE(at->queue, LEADER_ERROR) > 0 &&
+		    (!only || !strcmp(only, at->topic)))
 			return kb_fail(EAGAIN, "run the command again when the leader answers",
 				       "the leader of %s-%" PRId32 " does not answer", at->topic, at->partition);
-		configured = at->queue->dead_topic ?: configured;
+		if (group->share)
+			configured = at->queue->dead_topic ?: configured;
 		if (i + 1 < group->count && !strcmp(at->topic, at[1].topic))
 			continue;
 		if (!only || !strcmp(only, at->topic)) {
@@ -518,7 +572,7 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 			       "left %" PRId64 " dead letter%s whose original record is corrupt",
 			       r->damaged,
 			       r->damaged == 1 ? "" : "s");
-	if (ret == KB_OK && r->gone && !kb_opt_has("dry-run"))
+	if (ret == KB_OK && r->gone && !r->dry)
 		return kb_fail(ERANGE, "--skip-gone skips such dead letters, also in later runs",
 			       "left %" PRId64 " dead letter%s whose original record is gone",
 			       r->gone, r->gone == 1 ? "" : "s");
@@ -528,12 +582,18 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 /** kb_group_redrive() - the command "group redrive" */
 int kb_group_redrive(int argc, char **argv)
 {
-	struct redrive r = { .group = argv[0], .timeout_ms = 30000 };
+	struct redrive r = {
+		.group = argv[0],
+		.transform_box = kb_opt_get("dead-letters"),
+		.dry = kb_opt_has("dry-run"),
+		.timeout_ms = 30000,
+	};
 	struct kb_groups groups;
 	int ret;
 
 	(void)argc;
-	ret = kb_check_queue(r.group) ?: kb_opt_ms("timeout", 0, INT32_MAX, &r.timeout_ms) ?:
+	ret = (r.transform_box ? kb_check_topic(r.transform_box) : kb_check_queue(r.group)) ?:
+	      kb_opt_ms("timeout", 0, INT32_MAX, &r.timeout_ms) ?:
 	      kb_letter_choice_init(&r.choice) ?: kb_nl_open(&r.nl);
 	if (ret != KB_OK) {
 		kb_letter_choice_release(&r.choice);
@@ -543,9 +603,12 @@ int kb_group_redrive(int argc, char **argv)
 	ret = kb_groups_load(&r.nl, r.group, true, &groups);
 	if (ret) {
 		ret = kb_nl_refused(&r.nl, ret, kb_group_hint(ret), "cannot redrive group %s", r.group);
-	} else if (!groups.list->share) {
-		ret = kb_fail(EINVAL, "'kbroker group reset-offsets' lets it read records again",
-			      "group %s is a consumer group, and has no dead letters", r.group);
+	} else if (!groups.list->share && !r.transform_box) {
+		ret = kb_fail(EINVAL, "if it is a transform's, add '--dead-letters TOPIC' as there",
+			      "group %s is a consumer group, and has no dead-letter topic", r.group);
+	} else if (groups.list->share && r.transform_box) {
+		ret = kb_usage("--dead-letters is for a transform, but group %s is a queue",
+			       r.group);
 	} else {
 		r.root = kb_device_root();
 		kb_signals_catch();

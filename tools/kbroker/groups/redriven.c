@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <kbroker/kbroker.h>
 
@@ -34,6 +35,7 @@ int kb_redriven_load(struct kb_redriven *notes)
 {
 	struct kbroker_consumer_config config = KBROKER_CONSUMER_CONFIG_INIT;
 	struct kbroker_consumer *reader = NULL;
+	struct kbroker_position at;
 	struct kbroker_message note;
 	int64_t end;
 	int ret;
@@ -43,7 +45,9 @@ int kb_redriven_load(struct kb_redriven *notes)
 	if (ret == -ENOENT)
 		return KB_OK;
 	ret = ret ?: kb_read_end(reader, 0, &end) ?: kbroker_consumer_assign(reader, 0, KBROKER_OFFSET_BEGIN);
-	while (ret >= 0 && (ret = kb_read_below(reader, 0, end, &note)) > 0)
+	/* Notes can be in or behind a transaction that has not ended yet. */
+	ret = ret ?: kbroker_consumer_position(reader, 0, &at);
+	while (ret >= 0 && (ret = kb_read_below(reader, 0, MAX(end, at.log_end), &note)) > 0)
 		take_note(notes, &note);
 	kbroker_consumer_close(reader);
 	return ret ? kb_fail_errno(-ret, "cannot read topic " KB_REDRIVEN_TOPIC) : KB_OK;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The notes of "kbroker group redrive" on letters that it has redriven beyond its bookmark, which stays at the first
- * letter that was not chosen.
+ * letter that was not chosen. All letters of a transform get a note (resend.h).
  *
  * The notes are the records of one topic. A key names a bookmark, and a value lists offsets of letters, such as
  * "5,7-9". A null value withdraws the earlier notes of its key. The functions return KB_OK or KB_REFUSED (reported).
