@@ -102,6 +102,13 @@ static bool kbr_replica_led_recently(struct kbr_partition *part)
 	return led;
 }
 
+bool kbr_replica_may_be_cut_off(const struct kbr_partition *part)
+{
+	const struct kbr_cluster *cluster = kbr_cluster_of(part->topic->broker);
+
+	return cluster && READ_ONCE(cluster->controller_lost);
+}
+
 int kbr_replica_confirm_gap(struct kbr_partition *part, const struct kbr_produce *p, int err)
 {
 	long left = msecs_to_jiffies(KBR_PROOF_WAIT_MS);

@@ -341,7 +341,7 @@ static ssize_t kbr_lines_write_staged(struct kbr_open *open, struct iov_iter *fr
 		}
 		err = kbr_writer_check_txn(writer);	/* T8a */
 		if (!err && !writer->pending)
-			err = kbr_writer_check_room(open, writer->stage, rest);
+			err = kbr_writer_check_line(open, rest, write);
 		if (err)
 			return err;
 		kbr_lines_set_pending(writer, rest);

@@ -95,6 +95,8 @@ static ssize_t kbr_open_write_now(struct kbr_open *open, struct kiocb *iocb, str
 			iov_iter_revert(from, count - iov_iter_count(from));
 			if (write->held)
 				ret = kbr_writer_wait_held(open, write);
+			else if (write->doubted)
+				ret = kbr_writer_wait_leader(open, write);
 			if (!ret)
 				continue;
 			if (ret != -ENODEV || !kbr_open_is_left(open))

@@ -500,23 +500,65 @@ int kbr_writer_append_built(struct kbr_open *open, struct kbr_batch_builder *bld
 }
 
 /**
- * kbr_writer_check_room() - is there room on the disk for a line that is not finished yet?
+ * kbr_writer_check_line() - could the unfinished line that begins in the stage be stored?
  * @open: the open
- * @buf: the line so far
- * @len: its bytes
+ * @len: its bytes so far
+ * @write: the write's options
  *
  * The check comes early because many programs, including shells, ignore errors of close(). For "all" any partition will
  * do, since they share a disk. Another broker's disk is not checked.
  *
- * Context: writer lock held. Return: 0, -ENOSPC, or another error of the log.
+ * Context: writer lock held. Return: 0; -ENOSPC, or another error of the log; -EAGAIN, which
+ * sets @write->doubted unless the write must not wait.
  */
-int kbr_writer_check_room(struct kbr_open *open, const void *buf, size_t len)
+int kbr_writer_check_line(struct kbr_open *open, size_t len, struct kbr_write *write)
 {
 	struct kbr_partition *part = open->part ?:
 				     kbr_topic_partition(kbr_open_topic(open),
 							 max(open->writer.target, 0));
+	int err = kbr_partition_check_room(part, open->writer.stage, len);
+	struct kbr_partition *next;
 
-	return kbr_partition_check_room(part, buf, len);
+	if (err || likely(!part->replicas) || write->confirmed || write->at_once ||
+	    kbr_writer_acks(open) != KBR_ACKS_ALL)
+		return err;
+	while (!open->part && open->writer.target < 0 && !kbr_replica_can_commit(part) &&
+	       (next = kbr_topic_partition(part->topic, part->index + 1)))
+		part = next;
+	if (kbr_replica_can_commit(part) && !kbr_replica_may_be_cut_off(part))
+		return 0;
+	if (!write->nowait || kbr_replica_can_commit(part))
+		write->doubted = part;
+	return -EAGAIN;
+}
+
+/*
+ * C3a: wait until the leader of @write->doubted answers or, if that is this broker, its followers.
+ * Context: no lock held. Return: 0 repeat @write; -ENOLINK; -ETIMEDOUT; -ERESTARTSYS; -ENODEV.
+ */
+int kbr_writer_wait_leader(struct kbr_open *open, struct kbr_write *write)
+{
+	struct kbr_partition *part = write->doubted;
+	s64 ms = min_t(s64, READ_ONCE(part->topic->config.delivery_timeout_ms), INT_MAX);
+	struct kbr_remote_bounds bounds;
+	int err = kbr_remote_get_bounds(part, &bounds);
+
+	write->doubted = NULL;
+	write->confirmed = !err;
+	if (err == -ESTALE) {
+		u64 proof = kbr_replica_challenge(part);
+		long left = wait_event_interruptible_timeout(part->wait,
+							     kbr_replica_proven(part, proof),
+							     msecs_to_jiffies(ms));
+
+		err = left < 0 ? -EINTR : left ? 0 : -ETIMEDOUT;
+		write->confirmed = kbr_replica_proven(part, proof) > 0;
+	}
+	if (write->confirmed && !kbr_replica_can_commit(part))
+		err = -ENOLINK;
+	if (err && err != -EINTR)
+		kbr_open_fail_txn(open, err);
+	return err == -EINTR ? -ERESTARTSYS : err;
 }
 
 /**
@@ -638,7 +680,8 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 
 		kbr_write_count(write);
 		if (open->writer.pipe && !write->at_once &&
-		    (dsync || READ_ONCE(open->writer.ahead) >= most))
+		    (dsync || READ_ONCE(open->writer.ahead) >= most ||
+		     (write->part->replicas && kbr_replica_may_be_cut_off(write->part))))
 			return kbr_writer_sync(open, dsync);	/* D6 */
 		return unlikely(write->probe) ? kbr_writer_probe(write) : 0;
 	}

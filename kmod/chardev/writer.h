@@ -40,6 +40,8 @@ struct kbr_written {
  * @appended: this broker has appended the records as their leader
  * @step: the most bytes of batches for one append, which continues the one before it; or 0
  * @held: after -EAGAIN, the partition whose writes are held back; see kbr_writer_wait_held()
+ * @doubted: after -EAGAIN, the partition that may take no writes; see kbr_writer_wait_leader()
+ * @confirmed: that partition's leader has answered
  * @began: local_clock() before the append
  * @part: the partition that was written to; NULL if nothing was written
  * @last: offset of the last record
@@ -60,6 +62,8 @@ struct kbr_write {
 	bool appended;
 	u32 step;
 	struct kbr_partition *held;
+	struct kbr_partition *doubted;
+	bool confirmed;
 	u64 began;
 	struct kbr_partition *part;
 	s64 last;
@@ -86,7 +90,8 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 int kbr_writer_append_one(struct kbr_open *open, void *buf, size_t size, struct kbr_write *write);
 int kbr_writer_append_built(struct kbr_open *open, struct kbr_batch_builder *bld,
 			    struct kbr_write *write);
-int kbr_writer_check_room(struct kbr_open *open, const void *buf, size_t len);
+int kbr_writer_check_line(struct kbr_open *open, size_t len, struct kbr_write *write);
+int kbr_writer_wait_leader(struct kbr_open *open, struct kbr_write *write);
 int kbr_writer_fail(struct kbr_writer *writer, int err);
 int kbr_writer_check(struct kbr_open *open);
 void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *write);

@@ -74,10 +74,24 @@ def forwarded(one, two):
                               capture_output=True, check=False)
         say(done.returncode == 1 and b"cat: write error" in done.stderr,
             f"D2: cat reports missing replicas, although {shell} closes last", done.stderr)
+    for broker in one, two:
+        plain = os.open(topic.node(broker), os.O_WRONLY)
+        fails("C3a: so does the start of an unfinished line", errno.ENOLINK, os.write, plain, b"a")
+        os.close(plain)
     fd = topic.pipe(two, os.O_NONBLOCK)
+    fails("C3a: O_NONBLOCK", errno.EAGAIN, os.write, fd, b"a")
     fails("C3: O_NONBLOCK", errno.EAGAIN, os.write, fd, b"a\n")
     topic.lead((one, two), 1)
     equal("D3: EAGAIN does not end the open", (os.write(fd, b"a\n"), os.close(fd)), (2, None))
+
+    for broker in one, two:
+        topic.lead((one, two), -1)
+        plain = os.open(topic.node(broker), os.O_WRONLY)
+        writer = Thread(os.write, plain, b"unfinished")
+        writer.sleeps()
+        topic.lead((one, two), 1)
+        equal("C3a: an unfinished line outlasts an election", (writer.result(), os.close(plain)),
+              (10, None))
 
 
 def stalled(one, two):

@@ -41,8 +41,19 @@ def reporters(nodes, kind):
             for each in json.loads(node.run("top", "--json"))["attention"] if each["kind"] == kind]
 
 
+def known_cut(node):
+    """The node leads one partition of the topic, and follows the others."""
+    shells = {script: subprocess.Popen(("bash", "-c", script)) for partition in range(3)
+              for path in [f"/dev/{node.name}/brief/{partition}"]
+              for script in (f"printf text >{path}", f"echo text >{path}.pipe")}
+    equal("once the node knows that it is cut off, a shell sees the failure",
+          {each: shell.wait() for each, shell in shells.items()}, dict.fromkeys(shells, 1))
+
+
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--replication-factor", "3")
+    nodes[0].run("topic", "create", "brief", "--partitions", "3", "--replication-factor", "3",
+                 "--config", "delivery.timeout.ms=3000")
     whole(nodes, "t")
     holds(nodes)
     leader = leader_of(nodes, "t", 0)
@@ -60,9 +71,11 @@ def main(nodes):
     equal("a shell on a node that is cut off sees no error", shell.returncode, 0)
     equal("top on that node reports the failure", reporters([follower], "pipe_failed"),
           [follower.id])
+    known_cut(follower)
     follower.link("up")
     whole(nodes, "t")
-    equal("also when the node is back", reporters(nodes, "pipe_failed"), [follower.id])
+    equal("also when the node is back, for both topics", reporters(nodes, "pipe_failed"),
+          [follower.id] * 2)
 
 
 run(main)
