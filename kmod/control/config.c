@@ -892,8 +892,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Whether the coordinator rejects every EndTxn of the old transaction protocol that arrives
 	 * on a connection older than one that its transaction has used. This prevents a delayed
 	 * EndTxn from ending the next transaction, but it makes some commits fail for clients with
-	 * a connection pool, such as kafka-go. If ``false``, the check applies only to the Java
-	 * client, to librdkafka, and to connections that the client has closed.
+	 * a connection pool, such as kafka-go. If ``false``, an open connection is exempt if its
+	 * client gives no name in ApiVersions, or has been seen to use a pool.
 	 * Kafka: has no such check.
 	 */
 	{ "transaction.strict.end.enable", NULL, KBR_CONFIG_BOOL, BROKER(txn_strict_end) },

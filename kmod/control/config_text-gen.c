@@ -396,7 +396,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "transaction.state.log.num.partitions", KBR_CONFIG_TYPE_INT,
 	  "The number of partitions of __transaction_state, the topic that stores transactional ids. It takes effect when the first transactional producer causes that topic to be created." },
 	{ "transaction.strict.end.enable", KBR_CONFIG_TYPE_BOOLEAN,
-	  "Whether the coordinator rejects every EndTxn of the old transaction protocol that arrives on a connection older than one that its transaction has used. This prevents a delayed EndTxn from ending the next transaction, but it makes some commits fail for clients with a connection pool, such as kafka-go. If false, the check applies only to the Java client, to librdkafka, and to connections that the client has closed." },
+	  "Whether the coordinator rejects every EndTxn of the old transaction protocol that arrives on a connection older than one that its transaction has used. This prevents a delayed EndTxn from ending the next transaction, but it makes some commits fail for clients with a connection pool, such as kafka-go. If false, an open connection is exempt if its client gives no name in ApiVersions, or has been seen to use a pool." },
 	{ "transactional.id.expiration.ms", KBR_CONFIG_TYPE_LONG,
 	  "The time after which an unused transactional id expires. Its producer then gets a new producer id." },
 	{ "unclean.leader.election.enable", KBR_CONFIG_TYPE_BOOLEAN,

@@ -132,6 +132,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @holder: in: the client that kbr_txn_init() charges for the id's memory (base/client_memory.h)
  * @conn: in: the id of the client's connection, which is higher for a newer one; 0 without one,
  *	or if kbr_txn_end() is to accept any connection
+ * @may_pool: in: kbr_txn_end() accepts any connection if the producer has alternated between some
  * @overtaken: out: kbr_txn_end() was refused, because the transaction uses a newer connection
  * @was_open: kbr_txn_init() has found an open transaction
  * @refusal: the error to return once @change or @challenge has confirmed this coordinator
@@ -147,6 +148,7 @@ struct kbr_txn_progress {
 	bool open_only;
 	u16 holder;
 	unsigned long conn;
+	bool may_pool;
 	bool overtaken;
 	bool was_open;
 	s16 refusal;

@@ -165,6 +165,7 @@ enum kbr_txn_mark_step {
  *	markers, the earliest time to discard them
  * @doomed: the open transaction has lost records, and cannot be committed
  * @conn: the newest connection that has added partitions to the open transaction; 0 if unknown
+ * @pooled: the producer has returned to an older connection to add partitions
  * @work: completes @change, writes markers
  * @later: runs @work again, after a failure
  * @later_ms: the current delay of @later
@@ -195,6 +196,7 @@ struct kbr_txn {
 	s64 deadline;
 	bool doomed;
 	unsigned long conn;
+	bool pooled;
 	struct work_struct work;
 	struct delayed_work later;
 	unsigned int later_ms;

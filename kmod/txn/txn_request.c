@@ -234,6 +234,8 @@ static s16 kbr_txn_init_locked(struct kbr_txn_progress *progress, const struct k
 	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0)
 		next.producer.id = kbr_producer_id_take(txn->txns->broker);
 	next.timeout_ms = timeout_ms;
+	txn->conn = 0;
+	txn->pooled = false;
 	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
 
@@ -302,6 +304,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_progress *progress, const struct k
 	bool open = next.state == KBR_TXN_ONGOING;
 	s16 code = 0;
 
+	txn->pooled |= progress->conn < txn->conn;
 	txn->conn = open ? max(txn->conn, progress->conn) : progress->conn;
 	if (!kbr_txn_has_room(progress))
 		return KBR_TXN_WAIT;
@@ -392,7 +395,8 @@ static s16 kbr_txn_end_locked(struct kbr_txn_progress *progress, const struct kb
 		 * The request may be meant for an earlier transaction, which had the same epoch.
 		 * It can only be that late on a connection that its producer has replaced.
 		 */
-		progress->overtaken = progress->conn && progress->conn < txn->conn;
+		progress->overtaken = progress->conn && progress->conn < txn->conn &&
+				      !(progress->may_pool && txn->pooled);
 		if (progress->overtaken)
 			return KBR_KAFKA_NOT_COORDINATOR;
 		if (commit && txn->doomed)

@@ -274,11 +274,11 @@ const struct kbr_handler kbr_handle_add_offsets_to_txn = {
 /* ---- EndTxn ---- */
 
 /*
- * May an EndTxn on @conn be refused as late if its transaction has used a newer connection? A
- * client with a connection pool sends valid requests in that way. So the client must have given up
- * the connection, or be a library that keeps only one connection to its coordinator.
+ * Is an EndTxn on @conn certainly late if its transaction has used a newer connection? A client
+ * with a connection pool sends valid requests in that way. So the client must have given up the
+ * connection, or be a library that keeps only one connection to its coordinator.
  */
-static bool kbr_end_txn_is_checked(const struct kbr_conn *conn)
+static bool kbr_end_txn_is_strict(const struct kbr_conn *conn)
 {
 	return READ_ONCE(conn->server->broker->config.txn_strict_end) ||
 	       test_bit(KBR_CONN_FINISHED, &conn->flags) || test_bit(KBR_CONN_GONE, &conn->flags) ||
@@ -293,7 +293,10 @@ static s16 kbr_end_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 
 	if (req->header.version >= KBR_END_RAISES)
 		return kbr_txn_raise_end(broker, &tr->progress, &tr->who, tr->commit, &tr->next);
-	tr->progress.conn = kbr_end_txn_is_checked(req->conn) ? req->conn->id : 0;
+	tr->progress.may_pool = !kbr_end_txn_is_strict(req->conn);
+	/* kafka-go gives no name, and an EndTxn can be the first sign of its pool. */
+	if (tr->progress.may_pool && !req->conn->software_name[0])
+		tr->progress.conn = 0;
 	return kbr_txn_end(broker, &tr->progress, &tr->who, tr->commit);
 }
 

@@ -138,6 +138,17 @@ def check_late_end(nodes: Sequence[Any], partition: Partition,
               producer.end(commit, 0), 0)
         new.close()
     committed = b"p" + send_late_ends(producer, partition, "closing", close=True)
+    equal("a new producer has shown no pool", producer.init(LONG_MS), 0)
+    committed += send_late_ends(producer, partition, "sarama")
+
+    new = write_on_newer(producer, partition, b"r")
+    old = producer.conns[producer.broker_of(producer.coordinator)]
+    ask(old, API_VERSIONS, 3, compact("pool") + compact("1"))
+    producer.added.clear()
+    equal("so does one with a name, once it has returned to the older one for an addition",
+          (write(producer, partition, b"s"), producer.end(True, 0)), (0, 0))
+    new.close()
+    committed += b"rs"
     for software in "apache-kafka-java", "librdkafka", "confluent-kafka-python":
         committed += send_late_ends(producer, partition, software)
     alter("transaction.strict.end.enable=true")
