@@ -25,12 +25,8 @@
 #define KBR_TOPIC_PARTITIONS_MAX	10000
 #define KBR_BROKER_PARTITIONS_MAX	200000
 #define KBR_BROKER_TOPICS_MAX		100000
-/*
- * A group's reported lag omits transaction markers and aborted batches that directly follow its position. At most
- * BATCHES_MAX batches are read for that, and only if the lag is at most BYTES_MAX.
- */
+/* The most markers and aborted batches that a lag skips to find the next readable record */
 #define KBR_LAG_BATCHES_MAX		256
-#define KBR_LAG_BYTES_MAX		(64u << 20)
 
 /* Device nodes of consumer groups that are open or looked up, in this kernel; see base/user_limit.h */
 #define KBR_GROUP_NODES_MAX	65536

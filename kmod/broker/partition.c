@@ -230,7 +230,6 @@ s32 kbr_partition_leader_epoch(const struct kbr_partition *part)
 void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_info *info)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	struct kbr_log_lag lag = { .timestamp = -1 };
 	int idx;
 
 	memset(info, 0, sizeof(*info));
@@ -251,8 +250,6 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 		info->stable = kbr_log_stable(&part->log, info->hw);
 		kbr_txn_open_oldest(&part->log.txns, &info->txn);
 		kbr_log_get_stats(&part->log, &info->stats);
-		kbr_log_get_lag(&part->log, info->log_start, &lag);
 	}
-	info->oldest_ms = kbr_log_remote_time(&part->log, info->log_start, lag.timestamp);
 	srcu_read_unlock(&broker->io, idx);
 }

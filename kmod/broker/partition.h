@@ -300,7 +300,8 @@ struct kbr_partition_bounds {
  * @records: records from @position to the last one that the reader may see
  * @held: records below @hw that an open transaction holds back
  * @bytes: estimated bytes from @position to the log end, without the held records
- * @ms: age of the record at @position, estimated; 0 at the end, -1 not known
+ * @ms: age of the next readable batch; 0 at the end, -1 not known
+ * @in_store: @position is only in remote storage, so @ms is a lower bound
  */
 struct kbr_partition_lag {
 	s64 position;
@@ -310,6 +311,7 @@ struct kbr_partition_lag {
 	s64 held;
 	u64 bytes;
 	s64 ms;
+	bool in_store;
 };
 
 /**
@@ -323,7 +325,6 @@ struct kbr_partition_lag {
  * @log_end: offset of the next append
  * @synced: first offset not known to be durable
  * @stable: last stable offset
- * @oldest_ms: approximate timestamp of the first record on the disk, -1 if none or unknown
  * @txn: the oldest open transaction; its @first is -1 if there is none
  * @stats: the log's statistics; zero once the broker has stopped
  */
@@ -337,7 +338,6 @@ struct kbr_partition_info {
 	s64 log_end;
 	s64 synced;
 	s64 stable;
-	s64 oldest_ms;
 	struct kbr_txn_range txn;
 	struct kbr_log_stats stats;
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * How far a position is behind the end of a partition. Only for showing the
- * lag of readers and groups; storage/log_lag.c makes the estimates.
+ * lag of readers and groups; storage/log_lag.c looks at the log.
  */
 #include <linux/srcu.h>
 
@@ -9,14 +9,14 @@
 #include "broker/partition.h"
 #include "broker/partition_lag.h"
 
-int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committed,
-			  struct kbr_partition_lag *lag)
+/* With @skip, the lag begins at the next readable record. Its age is always that record's. */
+static int kbr_partition_find_lag(struct kbr_partition *part, s64 position, bool committed,
+				  bool skip, struct kbr_partition_lag *lag)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log *log = &part->log;
-	struct kbr_log_lag found, held;
+	s64 end, next, timestamp;
 	int idx, err = -ENODATA;
-	s64 end;
 
 	/* The SRCU section keeps the log open. */
 	idx = srcu_read_lock(&broker->io);
@@ -26,67 +26,50 @@ int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committ
 	lag->hw = kbr_partition_hw(part);
 	lag->start = kbr_log_floor(log);
 	/* A reader that has not read yet, or that retention has overtaken, continues at the log start. */
-	lag->position = max(position, lag->start);
-	kbr_log_get_lag(log, lag->position, &found);
-	end = max(committed ? kbr_log_stable(log, lag->hw) : lag->hw, lag->position);
+	position = max(position, lag->start);
+	end = max(committed ? kbr_log_stable(log, lag->hw) : lag->hw, position);
+	next = kbr_log_next_readable(log, position, end, &timestamp);
+	lag->position = skip ? next : position;
 	lag->records = end - lag->position;
 	lag->held = max(lag->hw - end, 0LL);
-	lag->bytes = found.bytes;
-	if (unlikely(lag->held)) {
-		kbr_log_get_lag(log, end, &held);
-		lag->bytes -= min(held.bytes, found.bytes);
-	}
-	if (unlikely(kbr_log_is_remote(log, lag->position))) {
-		lag->bytes += kbr_log_remote_bytes(log, lag->position);
-		found.timestamp = kbr_log_remote_time(log, lag->position, found.timestamp);
+	lag->bytes = kbr_log_bytes_from(log, lag->position);
+	if (unlikely(lag->held))
+		lag->bytes -= min(kbr_log_bytes_from(log, end), lag->bytes);
+	lag->in_store = kbr_log_is_remote(log, position);
+	if (unlikely(lag->in_store)) {
+		lag->bytes += kbr_log_remote_bytes(log, position);
+		timestamp = kbr_log_time_bound(log, position, true);
 	}
 	lag->ms = -1;
-	if (!lag->records)
+	if (next == end)
 		lag->ms = 0;
-	else if (found.timestamp >= 0)
-		lag->ms = max(kbr_clock_now_ms() - found.timestamp, 0LL);
+	else if (timestamp >= 0)
+		lag->ms = max(kbr_clock_now_ms() - timestamp, 0LL);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
 
-/*
- * Is it worth reading the log to skip markers and aborted records? Most readers are at an ordinary record, and old
- * segments are not cached.
- */
-static bool kbr_partition_may_skip(struct kbr_partition *part, const struct kbr_partition_lag *lag)
+int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committed,
+			  struct kbr_partition_lag *lag)
 {
-	struct kbr_topic *txns;
-
-	if (!lag->records || lag->bytes > KBR_LAG_BYTES_MAX)
-		return false;
-	if (READ_ONCE(part->log.aborted))
-		return true;
-	if (lag->records > KBR_LAG_BATCHES_MAX)
-		return false;
-	txns = kbr_topic_lookup(part->topic->broker, KBR_TXN_TOPIC);
-	kbr_topic_put(txns);
-	return txns;
+	return kbr_partition_find_lag(part, position, committed, false, lag);
 }
 
 int kbr_partition_get_readable_lag(struct kbr_partition *part, s64 position,
 				   struct kbr_partition_lag *lag)
 {
-	struct kbr_broker *broker = part->topic->broker;
-	int idx, err = kbr_partition_get_lag(part, position, true, lag);
-	s64 next, timestamp = -1;
+	return kbr_partition_find_lag(part, position, true, true, lag);
+}
 
-	if (err || !kbr_partition_may_skip(part, lag))
-		return err;
-	next = lag->position;
-	idx = srcu_read_lock(&broker->io);
+s64 kbr_partition_oldest_ms(struct kbr_partition *part, bool may_read)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	int idx = srcu_read_lock(&broker->io);
+	s64 timestamp = -1;
+
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
-		next = kbr_log_next_readable(&part->log, next, next + lag->records, &timestamp);
+		timestamp = kbr_log_time_bound(&part->log, kbr_log_floor(&part->log), may_read);
 	srcu_read_unlock(&broker->io, idx);
-	if (next == lag->position)
-		return 0;
-	err = kbr_partition_get_lag(part, next, true, lag);
-	if (!err && timestamp >= 0)
-		lag->ms = max(kbr_clock_now_ms() - timestamp, 0LL);
-	return err;
+	return timestamp;
 }

@@ -11,6 +11,7 @@
  * kbr_partition_get_lag() - compute the lag of a reader at @position
  * @committed: the reader sees only committed transactions; otherwise all records below the high watermark
  *
+ * Context: process; reads the header of the next batch, unless the reader is at the end.
  * Return: 0; -ENODATA the log is not open, or gone.
  */
 int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committed,
@@ -23,5 +24,7 @@ int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committ
  */
 int kbr_partition_get_readable_lag(struct kbr_partition *part, s64 position,
 				   struct kbr_partition_lag *lag);
+/** kbr_partition_oldest_ms() - kbr_log_time_bound() of the log start; -1 if the log is not open */
+s64 kbr_partition_oldest_ms(struct kbr_partition *part, bool may_read);
 
 #endif /* _KBR_BROKER_PARTITION_LAG_H */

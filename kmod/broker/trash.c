@@ -778,11 +778,8 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 
 int kbr_trash_copy(struct kbr_partition *part, s64 from)
 {
-	struct kbr_log_lag lag;
-	int ret;
+	int ret = kbr_trash_keep_end(part, kbr_log_bytes_from(&part->log, from), from, NULL);
 
-	kbr_log_get_lag(&part->log, from, &lag);
-	ret = kbr_trash_keep_end(part, lag.bytes, from, NULL);
 	if (ret > 0)
 		kbr_trash_look(part->topic->broker);
 	return ret;

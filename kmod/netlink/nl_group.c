@@ -195,13 +195,17 @@ static int kbr_nl_group_fill_member(struct sk_buff *skb, void *obj)
 			       kbr_nl_group_fill_client(skb, entry)) ? -EMSGSIZE : 0;
 }
 
-/* If the coordinator has no log of the partition, try to fill in the offsets and the lag from the local log. */
+/*
+ * If the coordinator does not know the whole lag, take it from the local log. Only this adds a
+ * lower bound of the lag in time, so user space can recognize one by this broker's local start.
+ */
 static void kbr_nl_group_place(const struct kbr_nl_view_entry *show, struct kbr_group_offset_view_entry *entry)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
 
-	if (!entry->placed && !kbr_str_copy(&entry->topic, name, sizeof(name)))
-		kbr_group_tell_place(show->broker, name, entry);
+	if ((!entry->placed || entry->lag_ms < 0) &&
+	    !kbr_str_copy(&entry->topic, name, sizeof(name)))
+		kbr_group_tell_place(show->broker, name, entry, true);
 }
 
 static int kbr_nl_group_fill_offset(struct sk_buff *skb, void *obj)

@@ -31,7 +31,9 @@ static int kbr_nl_handle_fill_lag(struct sk_buff *skb, struct kbr_nl_handle *han
 	    kbr_nl_put_u64(skb, KBROKER_A_HANDLE_LAG_BYTES, lag.bytes) ||
 	    (lag.held && kbr_nl_put_u64(skb, KBROKER_A_HANDLE_HELD_RECORDS, lag.held)))
 		return -EMSGSIZE;
-	return lag.ms < 0 ? 0 : kbr_nl_put_u64(skb, KBROKER_A_HANDLE_LAG_MS, lag.ms);
+	if (lag.ms < 0 || lag.in_store)
+		return 0;
+	return kbr_nl_put_u64(skb, KBROKER_A_HANDLE_LAG_MS, lag.ms);
 }
 
 static int kbr_nl_handle_fill(struct sk_buff *skb, void *obj)

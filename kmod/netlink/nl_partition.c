@@ -162,9 +162,9 @@ static int kbr_nl_partition_fill_tier(struct sk_buff *skb, struct kbr_partition 
 	return kbr_replica_leads(part) ? kbr_nl_partition_fill_store(skb, part) : 0;
 }
 
-static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
+static int kbr_nl_partition_put(struct sk_buff *skb, struct kbr_partition *part, bool named)
 {
-	struct kbr_partition *part = obj;
+	s64 oldest_ms = kbr_partition_oldest_ms(part, named);
 	struct kbr_partition_info info;
 	struct kbr_replica_state state;
 	struct kbr_handle_counts handles;
@@ -187,7 +187,7 @@ static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	if (READ_ONCE(part->lost_from) >= 0 &&
 	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_LOST_OFFSET, READ_ONCE(part->lost_from)))
 		return -EMSGSIZE;
-	if (info.oldest_ms >= 0 && kbr_nl_put_u64(skb, KBROKER_A_PARTITION_OLDEST_MS, info.oldest_ms))
+	if (oldest_ms >= 0 && kbr_nl_put_u64(skb, KBROKER_A_PARTITION_OLDEST_MS, oldest_ms))
 		return -EMSGSIZE;
 	if (info.stats.cleaned > 0 &&
 	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_COMPACTED_END, info.stats.cleaned))
@@ -198,11 +198,22 @@ static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	return kbr_nl_partition_fill_tier(skb, part);
 }
 
+/* A list of all partitions must not open the files of each. */
+static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
+{
+	return kbr_nl_partition_put(skb, obj, false);
+}
+
+static int kbr_nl_partition_fill_named(struct sk_buff *skb, void *obj)
+{
+	return kbr_nl_partition_put(skb, obj, true);
+}
+
 /* A history is too large for a dump. */
 static int kbr_nl_partition_fill_one(struct sk_buff *skb, void *obj)
 {
 	struct kbr_partition *part = obj;
-	int err = kbr_nl_partition_fill(skb, part);
+	int err = kbr_nl_partition_fill_named(skb, part);
 	void *history;
 	size_t len;
 
@@ -258,5 +269,6 @@ int kbroker_nl_partition_get_dumpit(struct sk_buff *skb, struct netlink_callback
 	if (topic)
 		kbr_replica_await_hw(topic, dump->one_partition);
 	kbr_topic_put(topic);
-	return kbr_nl_dump_partitions(skb, cb, kbr_nl_partition_fill);
+	return kbr_nl_dump_partitions(skb, cb, dump->one_topic ? kbr_nl_partition_fill_named :
+								 kbr_nl_partition_fill);
 }

@@ -262,7 +262,7 @@ static bool kbr_group_view_members(struct kbr_group_viewing *v, struct kbr_group
 /* ---- offsets ---- */
 
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
-			  struct kbr_group_offset_view_entry *entry)
+			  struct kbr_group_offset_view_entry *entry, bool bound)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
 	s64 position = entry->position < 0 ? entry->offset : entry->position;
@@ -281,7 +281,7 @@ void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
 		entry->from = lag.position;
 		entry->lag = lag.records;
 		entry->lag_bytes = lag.bytes;
-		entry->lag_ms = lag.ms;
+		entry->lag_ms = lag.in_store && !bound ? -1 : lag.ms;
 	}
 	kbr_topic_put(topic);
 }
@@ -345,7 +345,7 @@ static bool kbr_group_view_offsets(struct kbr_group_viewing *v, struct kbr_group
 	while (!kbr_group_view_full(v)) {
 		if (!kbr_group_view_next(v, group, &entry))
 			return true;
-		kbr_group_tell_place(v->broker, v->topic, &entry);
+		kbr_group_tell_place(v->broker, v->topic, &entry, false);
 		kbr_group_put_offset(v->w, &entry);
 		v->count++;
 		cond_resched();

@@ -18,11 +18,12 @@ void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_view_entry 
 
 /**
  * kbr_group_tell_place() - add the offsets of partition @entry->partition of topic @name, and the group's lag
+ * @bound: for a position in remote storage, give a lower bound of the lag in time instead of -1
  *
  * @entry is unchanged if this broker has no log of the partition. Context: may sleep.
  */
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
-			  struct kbr_group_offset_view_entry *entry);
+			  struct kbr_group_offset_view_entry *entry, bool bound);
 
 /**
  * kbr_group_view() - append the page that begins at @from to @w

@@ -6,7 +6,6 @@
  * entry, or with "jobs" any number of struct kbr_group_job_view_entry.
  */
 #include <linux/kbroker.h>
-#include <linux/srcu.h>
 
 #include "base/clock.h"
 #include "broker/partition_lag.h"
@@ -112,20 +111,12 @@ static void kbr_look_live(struct kbr_topic *topic, struct kbr_group_queue_view_e
 	kbr_queue_exit(queue);
 }
 
-/*
- * Return the age in ms of the record at @offset, or -1. This reads the record's timestamp from the log, because the age
- * that @lag estimates is poor when records arrive in bursts.
- */
-static s64 kbr_look_age(struct kbr_partition *part, s64 offset, const struct kbr_partition_lag *lag)
+/* Return the age in ms of the job at @offset; -1 if it is unknown, or only in remote storage. */
+static s64 kbr_look_age(struct kbr_partition *part, s64 offset)
 {
-	struct kbr_broker *broker = part->topic->broker;
-	int idx = srcu_read_lock(&broker->io);
-	s64 timestamp = -1;
+	struct kbr_partition_lag lag;
 
-	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
-		kbr_log_next_readable(&part->log, max(offset, lag->start), lag->hw, &timestamp);
-	srcu_read_unlock(&broker->io, idx);
-	return timestamp < 0 ? -1 : max(kbr_clock_now_ms() - timestamp, 0LL);
+	return kbr_partition_get_lag(part, offset, false, &lag) || lag.in_store ? -1 : lag.ms;
 }
 
 /* Return the offset at which a group without a stored start offset would begin now. */
@@ -181,11 +172,11 @@ static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view
 	KBR_FIGURE(entry, WAITING_BYTES) = lag.bytes;
 	KBR_FIGURE(entry, HELD_RECORDS) = lag.held;
 	from = count ? KBR_FIGURE(entry, START_OFFSET) : lag.position;
-	KBR_FIGURE(entry, OLDEST_MS) = count || lag.records ? kbr_look_age(part, from, &lag) : 0;
+	KBR_FIGURE(entry, OLDEST_MS) = count || lag.records ? kbr_look_age(part, from) : 0;
 	/* A delayed job is old on purpose, so it must not make the queue look behind. */
 	KBR_FIGURE(entry, BEHIND_MS) = KBR_FIGURE(entry, OLDEST_MS);
 	if (KBR_FIGURE(entry, DELAYED))
-		KBR_FIGURE(entry, BEHIND_MS) = lag.records ? kbr_look_age(part, lag.position, &lag) : 0;
+		KBR_FIGURE(entry, BEHIND_MS) = lag.records ? kbr_look_age(part, lag.position) : 0;
 	return true;
 }
 

@@ -210,6 +210,13 @@ struct kbr_log_border {
 	u32 pos;
 };
 
+/* The timestamp that kbr_log_start_time() has read for the log start @start; 0 if none */
+struct kbr_log_first {
+	s64 start;
+	s64 timestamp;
+	u32 generation;
+};
+
 /**
  * struct kbr_log - the log of one partition: its segments, offsets and sync state
  *
@@ -251,6 +258,7 @@ struct kbr_log_border {
  *	(written under @lock)
  * @borders_at: index of the next entry to write in @borders (@tail)
  * @borders: ends of the last appends, all in segment @tail_base (@tail)
+ * @first: the time of the first batch, for monitoring (@tail)
  * @tail_base: base offset of the active segment (@tail)
  * @synced_base: segment of @synced_pos, S64_MIN unknown (@tail)
  * @synced_pos: file position of @synced (@tail)
@@ -312,6 +320,7 @@ struct kbr_log {
 	u32 borders_at;
 	u32 synced_pos;
 	struct kbr_log_border borders[KBR_LOG_BORDERS];
+	struct kbr_log_first first;
 	s64 tail_base;
 	s64 synced_base;
 	s64 noted_base;
@@ -1122,17 +1131,8 @@ struct kbr_log_stats {
 /** kbr_log_get_stats() - fill @stats without the append lock, which an append may hold while it waits for the disk */
 void kbr_log_get_stats(struct kbr_log *log, struct kbr_log_stats *stats);
 
-/**
- * struct kbr_log_lag - how far an offset is from the end, estimated
- * @bytes: bytes from the offset to the log end
- * @timestamp: approximate timestamp of the record at the offset, ms; -1 if unknown, or at the log end
- */
-struct kbr_log_lag {
-	u64 bytes;
-	s64 timestamp;
-};
-
-void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag);
+u64 kbr_log_bytes_from(struct kbr_log *log, s64 offset);
+s64 kbr_log_start_time(struct kbr_log *log, bool may_read);
 s64 kbr_log_next_readable(struct kbr_log *log, s64 offset, s64 stable, s64 *timestamp);
 
 #endif /* _KBR_STORAGE_LOG_H */

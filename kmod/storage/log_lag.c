@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Estimates how far an offset is from the end of its log, in bytes and in
- * time. The estimate uses only what is in memory, without a lock, so it is
- * inexact within the segment of the offset. Only for showing the lag of
- * readers.
+ * How far an offset is from the end of its log, for showing the lag of readers. The bytes are
+ * estimated from what is in memory. A timestamp is read from a batch's header as a consumer would
+ * read it, while no lock is held that an append needs.
  */
 #include <linux/math64.h>
 #include <linux/mm.h>
@@ -19,40 +18,23 @@ static u64 kbr_lag_share(u64 whole, u64 n, u64 of)
 	return of ? mul_u64_u64_div_u64(whole, n, of) : 0;
 }
 
-/* Interpolate the timestamp of record @n of the @count records in @seg. */
-static s64 kbr_lag_time(const struct kbr_segment *before, const struct kbr_segment *seg, u64 n, u64 count)
-{
-	s64 last = READ_ONCE(seg->max_timestamp);
-	s64 first = READ_ONCE(seg->first_timestamp);
-
-	if (last < 0)
-		return -1;
-	if (first < 0 && before)
-		first = READ_ONCE(before->max_timestamp);
-	if (first < 0 || first > last)
-		return last;
-	return first + (s64)kbr_lag_share(last - first, n, count);
-}
-
 /**
- * kbr_log_get_lag() - how far @offset is from the end
+ * kbr_log_bytes_from() - estimate the bytes from @offset to the end; exact at a segment's start
  * @log: an open log
  * @offset: an offset; below the log start counts as the log start
- * @lag: out
  *
  * Context: any that may read under RCU.
  */
-void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag)
+u64 kbr_log_bytes_from(struct kbr_log *log, s64 offset)
 {
 	const struct kbr_segment_list *list;
 	s64 end = kbr_log_end(log);
 	unsigned int i;
+	u64 bytes = 0;
 
-	lag->bytes = 0;
-	lag->timestamp = -1;
 	offset = max(offset, kbr_log_start(log));
 	if (offset >= end)
-		return;
+		return 0;
 	rcu_read_lock();
 	list = rcu_dereference(log->segments);
 	for (i = list ? list->count : 0; i > 0; i--) {
@@ -63,14 +45,12 @@ void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag)
 
 		if (next <= seg->base)
 			continue;
-		lag->bytes += kbr_lag_share(size, next - min(from, next), next - seg->base);
-		if (seg->base <= offset) {
-			lag->timestamp = kbr_lag_time(i > 1 ? list->seg[i - 2] : NULL, seg,
-						      offset - seg->base, next - seg->base);
+		bytes += kbr_lag_share(size, next - min(from, next), next - seg->base);
+		if (seg->base <= offset)
 			break;
-		}
 	}
 	rcu_read_unlock();
+	return bytes;
 }
 
 /* Does @batch, the first of @slice, have nothing for read_committed readers? Returns false in doubt. */
@@ -96,7 +76,7 @@ static bool kbr_lag_unreadable(struct kbr_log *log, const struct kbr_log_slice *
  * @log: an open log
  * @offset: from where
  * @stable: the last stable offset
- * @timestamp: out: largest timestamp of the first readable batch; -1 if none was found
+ * @timestamp: out: largest timestamp of the batch at the returned offset; -1 if there is none
  *
  * Context: process; reads the headers of batches.
  * Return: an offset from @offset to @stable; nothing between @offset and it can be read.
@@ -110,11 +90,11 @@ s64 kbr_log_next_readable(struct kbr_log *log, s64 offset, s64 stable, s64 *time
 	unsigned int i;
 
 	*timestamp = -1;
-	for (i = 0; skip && i < KBR_LAG_BATCHES_MAX && pos.offset < stable; i++) {
+	for (i = 0; skip && pos.offset < stable; i++) {
 		if (kbr_log_map(log, &pos, stable, 1, &slice) <= 0)
 			break;
 		skip = !kbr_segment_header(slice.file, slice.pos, slice.pos + slice.len, &batch);
-		if (skip && !kbr_lag_unreadable(log, &slice, &batch)) {
+		if (skip && (i == KBR_LAG_BATCHES_MAX || !kbr_lag_unreadable(log, &slice, &batch))) {
 			*timestamp = batch.max_timestamp;
 			skip = false;
 		}
@@ -123,4 +103,47 @@ s64 kbr_log_next_readable(struct kbr_log *log, s64 offset, s64 stable, s64 *time
 		kbr_log_unmap(&slice);
 	}
 	return min(pos.offset, stable);
+}
+
+/**
+ * kbr_log_start_time() - the timestamp of the first readable batch on the disk, or -1
+ * @log: an open log
+ * @may_read: read it if it is not in memory; otherwise the first segment's newest time may stand in
+ *
+ * Each scrape asks for this, so what was read is remembered, and idle logs keep their files closed.
+ * Context: process.
+ */
+s64 kbr_log_start_time(struct kbr_log *log, bool may_read)
+{
+	/* Read the generation first, as in kbr_log_try_map(). */
+	u32 generation = smp_load_acquire(&log->generation);
+	s64 start = kbr_log_start(log), end = kbr_log_end(log), timestamp, next;
+	struct kbr_log_first first;
+	struct kbr_segment *seg;
+	unsigned int seq;
+	bool exact;
+
+	do {
+		seq = read_seqbegin(&log->tail);
+		first = log->first;
+	} while (read_seqretry(&log->tail, seq));
+	if (first.timestamp && first.start == start && first.generation == generation)
+		return first.timestamp;
+	seg = start < end ? kbr_log_segment_get(log, start, &next) : NULL;
+	if (!seg)
+		return -1;
+	timestamp = READ_ONCE(seg->first_timestamp);
+	exact = timestamp >= 0 && seg->base == start;
+	if (!exact)
+		timestamp = max(READ_ONCE(seg->max_timestamp), -1LL);
+	kbr_segment_put(seg);
+	if (!may_read || (exact && !READ_ONCE(log->transactional)))
+		return timestamp;
+	kbr_log_next_readable(log, start, end, &timestamp);
+	if (timestamp > 0) {
+		write_seqlock(&log->tail);
+		log->first = (struct kbr_log_first) { start, timestamp, generation };
+		write_sequnlock(&log->tail);
+	}
+	return timestamp;
 }

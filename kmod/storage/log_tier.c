@@ -154,14 +154,12 @@ u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset)
 	return ahead > 0 ? div64_u64(READ_ONCE(log->tier.bytes), all) * ahead : 0;
 }
 
-s64 kbr_log_remote_time(const struct kbr_log *log, s64 offset, s64 local_ms)
+s64 kbr_log_time_bound(struct kbr_log *log, s64 offset, bool may_read)
 {
-	s64 floor = kbr_log_floor(log), start = kbr_log_start(log);
 	s64 oldest = READ_ONCE(log->tier.oldest_ms);
 
-	if (offset < floor || offset >= start || !oldest || !READ_ONCE(log->tier.reported))
-		return local_ms;
-	if (local_ms <= oldest)
+	if (offset == kbr_log_floor(log) && kbr_log_is_remote(log, offset) && oldest &&
+	    READ_ONCE(log->tier.reported))
 		return oldest;
-	return oldest + mul_u64_u64_div_u64(local_ms - oldest, offset - floor, start - floor);
+	return kbr_log_start_time(log, may_read);
 }

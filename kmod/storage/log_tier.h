@@ -87,11 +87,14 @@ s64 kbr_log_remote_end(const struct kbr_log *log);
 /** kbr_log_remote_bytes() - estimate the size of the remote records from @offset to the start */
 u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset);
 /**
- * kbr_log_remote_time() - estimate the timestamp of the record at @offset, in either tier
- * @log: the log
- * @offset: the record
- * @local_ms: the timestamp that kbr_log_get_lag() has found for @offset, or -1
+ * kbr_log_time_bound() - the latest time that the record at @offset can have, or -1
+ * @log: an open log
+ * @offset: the log start, or an offset in the store
+ * @may_read: as for kbr_log_start_time()
+ *
+ * The store is not read. It reports the newest time in its first object, and its other records
+ * precede the first one on the disk. Context: process.
  */
-s64 kbr_log_remote_time(const struct kbr_log *log, s64 offset, s64 local_ms);
+s64 kbr_log_time_bound(struct kbr_log *log, s64 offset, bool may_read);
 
 #endif /* _KBR_STORAGE_LOG_TIER_H */

@@ -355,14 +355,12 @@ static void kbr_gl_test_damaged_load(struct kunit *test)
 	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
 	const struct kbr_str name = { .at = "g", .len = 1 };
 	struct kbr_topic *topic;
-	struct kbr_log_lag lag;
 	s64 offset = 0;
 	u64 last;
 	s16 code;
 
 	kbr_gl_fill(gt, gt->group, NULL, commit, &offset, KBR_GL_ROUNDS);
-	kbr_log_get_lag(&kbr_gt_log(gt)->log, 0, &lag);
-	last = lag.bytes;
+	last = kbr_log_bytes_from(&kbr_gt_log(gt)->log, 0);
 	kbr_gl_fill(gt, gt->group, NULL, commit, &offset, 1);
 	kbr_gt_close(gt);
 	kbr_test_stop(gt->tb);

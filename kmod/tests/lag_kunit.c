@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The lag of readers: exact at the borders of segments and at both ends of the log,
- * elsewhere off by less than a segment, and never more than the log.
+ * The lag of readers. Its bytes are exact at the borders of segments and at both ends of the log,
+ * and elsewhere off by less than a segment. Its time is that of the next batch.
  */
 #include <kunit/test.h>
 
@@ -35,34 +35,36 @@ static void lag_fill(struct kunit *test)
 		KUNIT_ASSERT_EQ(test, fix_append_one(test->priv, 10, 100, 100000 + 10 * i), 10LL * i);
 }
 
+static s64 lag_time(struct fix *fix, s64 offset)
+{
+	s64 timestamp;
+
+	kbr_log_next_readable(&fix->log, offset, kbr_log_end(&fix->log), &timestamp);
+	return timestamp;
+}
+
 static void lag_empty(struct kunit *test)
 {
 	struct fix *fix = test->priv;
-	struct kbr_log_lag lag = { 5, 5 };
 
-	kbr_log_get_lag(&fix->log, 0, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, 0ULL);
-	KUNIT_EXPECT_EQ(test, lag.timestamp, -1LL);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, 0), 0ULL);
+	KUNIT_EXPECT_EQ(test, lag_time(fix, 0), -1LL);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), -1LL);
 }
 
 static void lag_ends(struct kunit *test)
 {
 	struct fix *fix = test->priv;
 	struct kbr_log_stats stats;
-	struct kbr_log_lag lag;
 
 	lag_fill(test);
 	kbr_log_get_stats(&fix->log, &stats);
 	KUNIT_ASSERT_GT(test, stats.segments, 2U);
-	kbr_log_get_lag(&fix->log, 0, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, stats.bytes);
-	kbr_log_get_lag(&fix->log, -1, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, stats.bytes);
-	kbr_log_get_lag(&fix->log, LAG_RECORDS, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, 0ULL);
-	KUNIT_EXPECT_EQ(test, lag.timestamp, -1LL);
-	kbr_log_get_lag(&fix->log, S64_MAX, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, 0ULL);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, 0), stats.bytes);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, -1), stats.bytes);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, LAG_RECORDS), 0ULL);
+	KUNIT_EXPECT_EQ(test, lag_time(fix, LAG_RECORDS), -1LL);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, S64_MAX), 0ULL);
 }
 
 /* All batches are of one size here, so that the estimate is off by less than one. */
@@ -70,8 +72,7 @@ static void lag_between(struct kunit *test)
 {
 	struct fix *fix = test->priv;
 	struct kbr_log_stats stats;
-	struct kbr_log_lag lag;
-	u64 before, batch;
+	u64 before, batch, bytes;
 	s64 offset;
 
 	lag_fill(test);
@@ -81,13 +82,12 @@ static void lag_between(struct kunit *test)
 	for (offset = 0; offset < LAG_RECORDS; offset++) {
 		u64 exact = stats.bytes * (LAG_RECORDS - offset) / LAG_RECORDS;
 
-		kbr_log_get_lag(&fix->log, offset, &lag);
-		KUNIT_EXPECT_LE(test, lag.bytes, before);
-		KUNIT_EXPECT_LE(test, lag.bytes, exact + batch);
-		KUNIT_EXPECT_GE(test, lag.bytes + batch, exact);
-		KUNIT_EXPECT_GE(test, lag.timestamp, 100000 + offset - 20);
-		KUNIT_EXPECT_LE(test, lag.timestamp, 100000 + offset + 20);
-		before = lag.bytes;
+		bytes = kbr_log_bytes_from(&fix->log, offset);
+		KUNIT_EXPECT_LE(test, bytes, before);
+		KUNIT_EXPECT_LE(test, bytes, exact + batch);
+		KUNIT_EXPECT_GE(test, bytes + batch, exact);
+		KUNIT_EXPECT_EQ(test, lag_time(fix, offset), 100009 + offset / 10 * 10);
+		before = bytes;
 	}
 }
 
@@ -95,31 +95,44 @@ static void lag_between(struct kunit *test)
 static void lag_after_delete(struct kunit *test)
 {
 	struct fix *fix = test->priv;
-	struct kbr_log_lag first, lag;
 
 	lag_fill(test);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), 100009);
 	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&fix->log, 300), 0);
-	kbr_log_get_lag(&fix->log, 300, &first);
-	kbr_log_get_lag(&fix->log, 10, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, first.bytes);
-	KUNIT_EXPECT_EQ(test, lag.timestamp, first.timestamp);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, 10),
+			kbr_log_bytes_from(&fix->log, 300));
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), 100309);
 }
 
-/* After a clean start nothing was read: the time may be unknown, the bytes are not. */
+/* The time of the start is remembered, but not across a truncation. */
+static void lag_after_truncation(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	lag_fill(test);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&fix->log, 10), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), 100019);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, false), 100019);
+	KUNIT_ASSERT_EQ(test, kbr_log_truncate(&fix->log, 10), 0);
+	KUNIT_ASSERT_EQ(test, fix_append_one(fix, 1, 100, 200000), 10);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), 200000);
+}
+
+/* After a clean start nothing was read. The lag reads it while an append holds the log's lock. */
 static void lag_reopened(struct kunit *test)
 {
 	struct fix *fix = test->priv;
 	struct kbr_log_stats stats;
-	struct kbr_log_lag lag;
 
 	lag_fill(test);
 	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, true, LAG_RECORDS, 0), 0);
 	kbr_log_get_stats(&fix->log, &stats);
-	kbr_log_get_lag(&fix->log, 0, &lag);
-	KUNIT_EXPECT_EQ(test, lag.bytes, stats.bytes);
-	KUNIT_EXPECT_TRUE(test, lag.timestamp == -1 ||
-			  (lag.timestamp >= 100000 && lag.timestamp < 100000 + LAG_RECORDS));
+	mutex_lock(&fix->log.lock);
+	KUNIT_EXPECT_EQ(test, kbr_log_bytes_from(&fix->log, 0), stats.bytes);
+	KUNIT_EXPECT_EQ(test, kbr_log_start_time(&fix->log, true), 100009);
+	KUNIT_EXPECT_EQ(test, lag_time(fix, 255), 100259);
+	mutex_unlock(&fix->log.lock);
 }
 
 static struct kunit_case lag_cases[] = {
@@ -127,6 +140,7 @@ static struct kunit_case lag_cases[] = {
 	KUNIT_CASE(lag_ends),
 	KUNIT_CASE(lag_between),
 	KUNIT_CASE(lag_after_delete),
+	KUNIT_CASE(lag_after_truncation),
 	KUNIT_CASE(lag_reopened),
 	{ }
 };

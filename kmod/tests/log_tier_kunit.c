@@ -97,12 +97,10 @@ static void kbr_floor_test_saved_only(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_log_is_remote(&fix->log, 19));
 	KUNIT_EXPECT_FALSE(test, kbr_log_is_remote(&fix->log, 20));
 
-	KUNIT_EXPECT_EQ(test, kbr_log_remote_time(&fix->log, 0, 3000), 3000);
+	KUNIT_EXPECT_EQ(test, kbr_log_time_bound(&fix->log, 0, true), KBR_FLOOR_MS + 2009);
 	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 29, .oldest_ms = 1000), 0);
-	KUNIT_EXPECT_EQ(test, kbr_log_remote_time(&fix->log, 0, 3000), 1000);
-	KUNIT_EXPECT_EQ(test, kbr_log_remote_time(&fix->log, 15, 3000), 2500);
-	KUNIT_EXPECT_EQ(test, kbr_log_remote_time(&fix->log, 15, -1), 1000);
-	KUNIT_EXPECT_EQ(test, kbr_log_remote_time(&fix->log, 20, 3000), 3000);
+	KUNIT_EXPECT_EQ(test, kbr_log_time_bound(&fix->log, 0, true), 1000);
+	KUNIT_EXPECT_EQ(test, kbr_log_time_bound(&fix->log, 15, true), KBR_FLOOR_MS + 2009);
 
 	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 50), 0);
 	fix->config.copy_disabled = true;

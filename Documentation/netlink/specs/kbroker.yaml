@@ -1546,8 +1546,10 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Estimated timestamp of the record at the log start, in milliseconds
-          since the epoch; absent if there is none, or it is not known.
+          Timestamp of the batch at the log start, in milliseconds since the
+          epoch; absent if there is none, or it is not known. It can be that of
+          a later batch if the log starts before local-start, or if the request
+          names no topic.
       -
         name: append-error
         type: u32
@@ -1597,7 +1599,7 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Estimated age of the record at remote-end; absent if there is none.
+          Age of the batch at remote-end; absent if there is none.
       -
         name: remote-state
         type: u8
@@ -1754,8 +1756,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Estimated age of the next record to be read, in milliseconds; 0 at the
-          end, absent if unknown; readers only.
+          Age of the next batch to be read, in milliseconds; 0 at the end, absent
+          if unknown, as in remote storage; readers only.
       -
         name: lost
         type: u64
@@ -2392,7 +2394,7 @@ attribute-sets:
           Offset of the next record to be consumed. For a group of devices it
           includes what the members have consumed but not committed yet. It is
           never before the log start, and is moved past markers and aborted
-          records near the end of the log.
+          records.
       -
         name: log-start
         type: s64
@@ -2419,8 +2421,9 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Estimated age of the next record to be consumed, in milliseconds; 0 at
-          the end, absent if unknown.
+          Age of the next batch to be consumed, in milliseconds; 0 at the end,
+          absent if unknown. It is a lower bound if the position is before the
+          partition's local-start at this broker.
       -
         name: entry
         type: nest

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # Markers, aborted records and open transactions in exports and in the lag of groups; partitions that a
-# group has not touched.
+# group has not touched; the lag in time.
 . "$(dirname "$0")/../lib.sh"
 
 json_begin
@@ -76,4 +76,27 @@ check_equal "and of one that has read one partition" \
 	"$(json 'd[0]["lag_records"], d[0]["lag_bytes"] > 2000, d[0]["lag_ms"] > 0' kbroker group describe one --json)" "2000 True True"
 check_equal "in top" "$(json '[g["lag_records"] for g in d["groups"] if g["group"] == "one"]' kbroker top --json --count 1)" "[2000]"
 check_fails "these have no offsets to delete" "no committed offsets" kbroker group delete one --offsets wide:1
+
+# --- the lag in time is the age of the next record ---
+hours() { json 'd[0]["lag_ms"] // 3600000' kbroker group describe "$1" --json; }
+stamped() { seq "$2" | kbroker produce "$1" --timestamp="$3"; }
+topic_create ages
+stamped ages 10 -49h
+stamped ages 490 -6h
+stamped ages 500 -1s
+for offset in 0 10 499 500; do
+	kbroker group reset-offsets "at$offset" --topic ages --to-offset $offset >/dev/null
+done
+check_equal "each group has its own age" \
+	"$(hours at0) $(hours at10) $(hours at499) $(hours at500)" "49 6 6 0"
+topic_create late --partitions 2
+for age in -49h -6h -1s; do
+	seq 10 | kbroker produce late --partition 1 --timestamp=$age
+done
+kbroker group reset-offsets untouched --topic late:0 --to-latest >/dev/null
+kbroker partition delete-records late 1 --offset 10 >/dev/null
+check_equal "without an offset it is that of the log start" "$(hours untouched)" 6
+kbroker broker stop
+kbroker broker start --dir "$T_DIR"
+check_equal "both are known after a start" "$(hours at499) $(hours untouched)" "6 6"
 done_testing

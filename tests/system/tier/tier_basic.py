@@ -7,9 +7,9 @@ import pathlib
 import time
 import shutil
 
-from backup_lib import PLACE, bulk, ends_with, fresh_broker, transaction
+from backup_lib import PLACE, as_json, bulk, ends_with, fresh_broker, now_ms, transaction
 from device_lib import DIR, kbroker
-from hold_lib import OFTEN
+from hold_lib import HOUR, OFTEN
 from tap import equal, say
 from tier_client import cat
 from tier_lib import (LOCATION, Service, alter, device, each_part, extent, fill, folder, in_state,
@@ -42,6 +42,14 @@ def age(name, _):
     offload(name, 100)
     say(comes_true(lambda: offsets(name).oldest_ms == 1000),
         "the age of the oldest record counts the store", offsets(name))
+    alter(name, KEPT)
+    fill(name, 10, timestamp=now_ms() - 3 * HOUR)
+    fill(name, 10)
+    for offset, hours, bound in (150, 3, True), (200, 3, False), (210, 0, False):
+        kbroker("group", "reset-offsets", name, "--topic", name, "--to-offset", str(offset))
+        group, = as_json("group", "describe", name)
+        equal(f"the lag in time at {offset} is a lower bound only in the store",
+              (group["lag_ms"] // HOUR, group.get("lag_ms_at_least")), (hours, bound))
 
 
 def future(name, _):

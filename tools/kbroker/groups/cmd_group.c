@@ -107,7 +107,7 @@ static void print_offsets(const struct kb_group *group, bool held)
 		kb_table_known(tab, at->end);
 		kb_table_known(tab, at->lag);
 		kb_table_known(tab, at->lag_bytes);
-		kb_table_span(tab, at->lag_ms);
+		kb_group_span_cell(tab, at->lag_ms, at->in_store);
 		member_cells(tab, at->owner < 0 ? NULL : &group->members[at->owner]);
 		if (held)
 			kb_table_known(tab, at->held);
@@ -177,7 +177,7 @@ static void print_lag(const struct kb_group_lag *lag)
 		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",
 			 lag->held);
 	kb_field("lag bytes", "%s", kb_human_bytes((uint64_t)lag->bytes, text));
-	kb_field("lag time", "%s", kb_human_span(lag->ms, text));
+	kb_field("lag time", "%s%s", lag->at_least ? "at least " : "", kb_human_span(lag->ms, text));
 }
 
 static void print_group(struct kb_nl *nl, const struct kb_group *group, bool hidden)
@@ -236,6 +236,7 @@ static void json_offsets(struct kb_json *js, const struct kb_group *group)
 		kb_json_s64(js, "held_records", at->held);
 		kb_json_known(js, "lag_bytes", at->lag_bytes);
 		kb_json_known(js, "lag_ms", at->lag_ms);
+		kb_json_bool(js, "lag_ms_at_least", at->in_store);
 		kb_json_string(js, "member", owner ? owner->id : NULL);
 		kb_json_string(js, "host", owner ? owner->host : NULL);
 		kb_json_string(js, "client_id", owner ? owner->client : NULL);
@@ -294,6 +295,7 @@ static void json_group(struct kb_nl *nl, struct kb_json *js, const struct kb_gro
 	kb_json_s64(js, "held_records", lag.held);
 	kb_json_s64(js, "lag_bytes", lag.bytes);
 	kb_json_s64(js, "lag_ms", lag.ms);
+	kb_json_bool(js, "lag_ms_at_least", lag.at_least);
 	kb_json_u64(js, "unread_partitions", lag.unread);
 	kb_json_u64(js, "unknown_partitions", lag.unknown);
 	if (group->share || kb_group_has_configs(nl, group->name))

@@ -20,11 +20,13 @@
  * struct topic - a topic that some group reads
  * @name: its name
  * @parts: each partition, as a group finds it that begins at the log start; none if the topic is gone
+ * @local_starts: for each partition, the first offset on this broker's disk
  * @count: how many
  */
 struct topic {
 	char *name;
 	struct kb_group_offset *parts;
+	int64_t *local_starts;
 	size_t count;
 };
 
@@ -39,6 +41,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		.away = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE,
 	};
 	struct topic *topic = arg;
+	int64_t local_start = kb_remote_of(msg).local_start;
 	int64_t age = kb_now_ms() - kb_attr_s64(oldest);
 
 	if (!at.away) {
@@ -48,7 +51,10 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		at.lag = at.end - at.held - at.start;
 		at.lag_bytes = at.lag > 0 ? (int64_t)kb_partition_total(msg) : 0;
 		at.lag_ms = at.lag <= 0 ? 0 : !oldest ? -1 : age > 0 ? age : 0;
+		at.in_store = at.start < local_start;
 	}
+	topic->local_starts = kb_realloc(topic->local_starts, (topic->count + 1) * sizeof(int64_t));
+	topic->local_starts[topic->count] = local_start;
 	topic->parts = kb_realloc(topic->parts, (topic->count + 1) * sizeof(*topic->parts));
 	topic->parts[topic->count++] = at;
 }
@@ -84,6 +90,7 @@ static void free_topic(void *arg)
 
 	free(topic->name);
 	free(topic->parts);
+	free(topic->local_starts);
 	free(topic);
 }
 
@@ -98,6 +105,8 @@ static void add_topic(struct kb_group *group, size_t known, const struct topic *
 		part = topic->parts[i];
 		part.topic = topic->name;
 		at = bsearch(&part, group->offsets, known, sizeof(part), kb_group_compare_offsets);
+		if (at && at->lag > 0 && !at->queue)
+			at->in_store = at->position < topic->local_starts[i];
 		if (at && at->end < 0) {
 			at->away = part.away;
 			if (at->committed < 0) {
@@ -112,6 +121,7 @@ static void add_topic(struct kb_group *group, size_t known, const struct topic *
 			part.lag_bytes = -1;
 			part.lag_ms = -1;
 			part.held = 0;
+			part.in_store = false;
 		}
 		part.topic = kb_strdup(topic->name);
 		group->offsets = kb_realloc(group->offsets, (group->count + 1) * sizeof(part));

@@ -372,10 +372,22 @@ void kb_group_sum(const struct kb_group *group, struct kb_group_lag *lag)
 			lag->bytes += at->lag_bytes;
 		if (at->lag_ms > lag->ms)
 			lag->ms = at->lag_ms;
+		lag->at_least |= at->in_store || at->away || (at->lag > 0 && at->lag_ms < 0);
 		lag->unread += at->lag < 0 && at->end > at->start;
 		lag->unknown += at->away;
 	}
 	lag->unknown += lag->unread;
+}
+
+/** kb_group_span_cell() - add a lag in time; on a terminal, a lower bound gets a ">" */
+void kb_group_span_cell(struct kb_table *tab, int64_t ms, bool at_least)
+{
+	char text[24];
+
+	if (at_least && ms >= 0 && kb.out_tty)
+		kb_table_cell(tab, ">%s", kb_human_span(ms, text));
+	else
+		kb_table_span(tab, ms);
 }
 
 static int64_t progress_of(const struct kb_group_offset *at)

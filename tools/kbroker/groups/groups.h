@@ -66,6 +66,7 @@ struct kb_group_member {
  * @lag_bytes: bytes behind, -1 unknown
  * @lag_ms: age of the next record, -1 unknown
  * @owner: index of the member that has it, -1 none
+ * @in_store: its next record is only in remote storage, so @lag_ms is a lower bound
  * @untouched: the group has only other partitions of the topic
  * @away: its lag is not known, because neither this broker nor the coordinator has a replica
  * @queue: its jobs, in a share group (queue.h); else NULL
@@ -83,6 +84,7 @@ struct kb_group_offset {
 	int64_t lag_bytes;
 	int64_t lag_ms;
 	long owner;
+	bool in_store;
 	bool untouched;
 	bool away;
 	struct kb_queue *queue;
@@ -146,6 +148,7 @@ struct kb_groups {
  * @held: additional records that open transactions hold back
  * @bytes: bytes behind
  * @ms: age of the oldest record that was not consumed
+ * @at_least: @ms is a lower bound, because a partition's age is one, or is not known
  * @unread: partitions with records in which its clients have not committed yet: their lag is not known
  * @unknown: number of partitions left out of the sums: @unread plus the partitions with kb_group_offset.away set
  */
@@ -154,6 +157,7 @@ struct kb_group_lag {
 	int64_t held;
 	int64_t bytes;
 	int64_t ms;
+	bool at_least;
 	size_t unread;
 	size_t unknown;
 };
@@ -170,6 +174,7 @@ void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partitio
 int kb_group_change(struct kb_nl *nl, struct nl_msg *msg, const char *what);
 
 /* ends.c: add the data that the kernel's list of group offsets lacks */
+void kb_group_span_cell(struct kb_table *tab, int64_t ms, bool at_least);
 void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups);
 int kb_group_compare_offsets(const void *a, const void *b);
 

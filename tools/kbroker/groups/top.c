@@ -173,7 +173,7 @@ static void print_rows(const struct view *view, size_t rows_max, size_t width, b
 		kb_table_cell(tab, "%" PRId64 "%s", row->lag.records, row->lag.unknown && kb.out_tty ? "+" : "");
 		if (kb.out_tty) {
 			kb_table_cell(tab, "%s", kb_human_bytes((uint64_t)row->lag.bytes, text));
-			kb_table_cell(tab, "%s", kb_human_span(row->lag.ms, text));
+			kb_group_span_cell(tab, row->lag.ms, row->lag.at_least);
 		} else {
 			kb_table_cell(tab, "%" PRId64, row->lag.bytes);
 			kb_table_cell(tab, "%" PRId64, row->lag.ms);
@@ -217,6 +217,7 @@ static void json_rows(const struct view *view, const char *group)
 		kb_json_s64(&js, "held_records", row->lag.held);
 		kb_json_s64(&js, "lag_bytes", row->lag.bytes);
 		kb_json_s64(&js, "lag_ms", row->lag.ms);
+		kb_json_bool(&js, "lag_ms_at_least", row->lag.at_least);
 		kb_json_u64(&js, "unknown_partitions", row->lag.unknown);
 		if (row->rate < 0)
 			kb_json_null(&js, "records_per_second");

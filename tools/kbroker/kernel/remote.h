@@ -18,7 +18,7 @@
  * @end: the offset up to which the store is known to have the log
  * @bytes: the size of the partition in the store
  * @lag_bytes: the estimated size of the records from @end on
- * @lag_ms: the estimated age of the record at @end; 0 if there is none
+ * @lag_ms: the age of the record at @end; 0 if there is none
  * @lost_start: the first offset that is missing or damaged in the store
  * @lost_end: the end of that range; 0 if nothing is known to be lost
  */

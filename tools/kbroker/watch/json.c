@@ -307,6 +307,7 @@ static void group_members(struct kb_json *js, const struct kb_snap *now, size_t 
 	kb_json_s64(js, "held_records", lag->held);
 	kb_json_s64(js, "lag_bytes", lag->bytes);
 	kb_json_s64(js, "lag_ms", lag->ms);
+	kb_json_bool(js, "lag_ms_at_least", lag->at_least);
 	kb_json_u64(js, "unread_partitions", lag->unread);
 	kb_json_u64(js, "unknown_partitions", lag->unknown);
 	rate_json(js, "records_per_second", now->group_rates[i]);
@@ -360,6 +361,7 @@ void kb_watch_json_group(struct kb_json *js, const struct kb_snap *snap, const s
 		kb_json_known(js, "log_end_offset", at->end);
 		kb_json_known(js, "lag_records", at->lag);
 		kb_json_known(js, "lag_ms", at->lag_ms);
+		kb_json_bool(js, "lag_ms_at_least", at->in_store);
 		kb_json_name(js, "member", owner ? owner->id : "");
 		if (at->queue)
 			kb_queue_json_partition(js, at->queue);

@@ -678,17 +678,18 @@ static void check_groups(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
 	size_t i, behind = 0;
-	char span[24];
+	char span[24], age[40];
 
 	for (i = 0; i < now->groups.count; i++) {
 		const struct kb_group *group = &now->groups.list[i];
 
 		if (!is_behind(now, i) || behind++ >= NAMED_MAX)
 			continue;
-		kb_human_span(behind_ms(now, i), span);
+		snprintf(age, sizeof(age), "%s%s", now->lags[i].at_least ? "at least " : "",
+			 kb_human_span(behind_ms(now, i), span));
 		put(watch, -1, "group_lag", KB_NOTICE_WARNING,
 		    kbroker_about("group describe %s", group->name, "group list"),
-		    behind_format(group), group->name, span, now->lags[i].records);
+		    behind_format(group), group->name, age, now->lags[i].records);
 	}
 	if (behind > NAMED_MAX)
 		put(watch, -1, "group_lag", KB_NOTICE_WARNING, kbroker("group top"),

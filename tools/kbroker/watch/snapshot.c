@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "clients/oauth_setup.h"
@@ -348,6 +349,7 @@ static void take_latency(const struct kb_nl_msg *msg, void *arg)
 static void take_handle(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *position = msg->attrs[KBROKER_A_HANDLE_POSITION];
+	const struct nlattr *age = msg->attrs[KBROKER_A_HANDLE_LAG_MS];
 	uint32_t pid = kb_attr_u32(msg->attrs[KBROKER_A_HANDLE_PID]);
 	struct kb_snap *snap = arg;
 
@@ -365,7 +367,7 @@ static void take_handle(const struct kb_nl_msg *msg, void *arg)
 		.position = position ? kb_attr_s64(position) : 0,
 		.records = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_RECORDS]),
 		.bytes = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_BYTES]),
-		.lag_ms = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_MS]),
+		.lag_ms = age ? kb_attr_s64(age) : -1,
 		.lost = kb_attr_u64(msg->attrs[KBROKER_A_HANDLE_LOST]),
 		.rate = KB_NO_RATE,
 	};
@@ -404,14 +406,17 @@ static void merge_processes(struct kb_snap *snap)
 			continue;
 		}
 		last->direction |= list[i].direction;
+		if (!last->follows)
+			last->lag_ms = list[i].lag_ms;
+		else if (list[i].follows)
+			last->lag_ms = MIN(last->lag_ms, list[i].lag_ms) < 0 ? -1 :
+				       MAX(last->lag_ms, list[i].lag_ms);
 		last->follows |= list[i].follows;
 		last->count++;
 		last->position += list[i].position;
 		last->records += list[i].records;
 		last->bytes += list[i].bytes;
 		last->lost += list[i].lost;
-		if (list[i].lag_ms > last->lag_ms)
-			last->lag_ms = list[i].lag_ms;
 		free_process(&list[i]);
 	}
 	snap->processes_count = to;

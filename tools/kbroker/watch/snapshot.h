@@ -165,7 +165,7 @@ struct kb_snap_topic {
  * @position: sum of the positions of a reader
  * @records: records behind
  * @bytes: bytes behind
- * @lag_ms: age of the oldest record that it has not read
+ * @lag_ms: age of the oldest record that it has not read; -1 unknown
  * @lost: records that retention deleted before they were read
  * @rate: records read per second
  */

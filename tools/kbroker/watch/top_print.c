@@ -151,7 +151,7 @@ static void group_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 	kb_table_cell(tab, "%" PRIu32, group->members_count);
 	rate_cell(tab, now->group_rates[i]);
 	kb_table_cell(tab, "%" PRId64 "%s", now->lags[i].records, now->lags[i].unknown ? "+" : "");
-	kb_table_span(tab, now->lags[i].ms);
+	kb_group_span_cell(tab, now->lags[i].ms, now->lags[i].at_least);
 }
 
 static void queue_row(struct kb_table *tab, const struct kb_snap *now, size_t i)

@@ -136,7 +136,7 @@ static const struct kb_metric metrics[] = {
 	{ "kbroker_tier_lag_bytes", "gauge", "topic, partition",
 	  "Estimated size of the records that are not uploaded yet." },
 	{ "kbroker_tier_lag_seconds", "gauge", "topic, partition",
-	  "Estimated age of the next record to upload." },
+	  "Age of the next record to upload." },
 
 	/* Consumer groups */
 	{ "kafka_consumergroup_members", "gauge", "consumergroup", "Number of members." },
@@ -145,7 +145,7 @@ static const struct kb_metric metrics[] = {
 	{ "kafka_consumergroup_lag", "gauge", "consumergroup, topic, partition",
 	  "Consumer lag in records." },
 	{ "kafka_consumergroup_lag_seconds", "gauge", "consumergroup, topic, partition",
-	  "Age of the next record that the group will consume." },
+	  "Age of the next record that the group will consume; a lower bound in the store." },
 	{ "kbroker_consumergroup_unread_partitions", "gauge", "consumergroup",
 	  "Number of partitions with records whose lag is unknown, because the group has no committed offset there." },
 

@@ -56,6 +56,10 @@ function span(ms) {
   return `${tenth.format(ms / 86400e3)} days`;
 }
 
+function lagTime(row) {
+  return (row.lag_ms_at_least && row.lag_ms !== null ? "at least " : "") + span(row.lag_ms);
+}
+
 // within what time a share of requests ended: one of the kernel's round limits
 const within = ms => ms === null ? "–" : ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
 const clock = ms => ms < 0 ? "–" : new Date(ms).toLocaleTimeString("en-GB");
@@ -221,7 +225,7 @@ const tables = {
       [g.members ? [plural(g.members, "member"), "plain"] : ["no members", "warning"]]) },
     { name: "Consumed/s", value: g => g.records_per_second, text: g => rate(g.records_per_second), number: true },
     { name: "Lag", value: g => g.lag_records, text: g => count(g.lag_records) + (g.unknown_partitions ? "+" : ""), number: true },
-    { name: "Lag in time", value: g => g.lag_ms, text: g => span(g.lag_ms), number: true },
+    { name: "Lag in time", value: g => g.lag_ms, text: lagTime, number: true },
     { name: "Partitions", value: g => g.partitions, text: g => count(g.partitions), number: true, minor: true },
     { name: "State", value: g => g.state, text: g => g.state, minor: true },
   ], g => g.group, { column: 0, down: false }),
@@ -287,7 +291,7 @@ const tables = {
     { name: "Offset", value: o => o.current_offset, text: o => count(o.current_offset), number: true, minor: true },
     { name: "End offset", value: o => o.log_end_offset, text: o => count(o.log_end_offset), number: true, minor: true },
     { name: "Lag", value: o => o.lag_records, text: o => count(o.lag_records), number: true },
-    { name: "Lag in time", value: o => o.lag_ms, text: o => span(o.lag_ms), number: true },
+    { name: "Lag in time", value: o => o.lag_ms, text: lagTime, number: true },
     { name: "Member", value: o => o.member, text: o => o.member || "–", minor: true },
   ], o => `${o.topic}/${o.partition}`, { column: 4, down: true }),
 };
@@ -344,6 +348,7 @@ function drawFigures(state, complete) {
   const groups = [...state.groups, ...state.queues];
   const lag = groups.reduce((sum, group) => sum + group.lag_records, 0);
   const oldest = groups.reduce((most, group) => Math.max(most, group.lag_ms), 0);
+  const bound = groups.some(group => group.lag_ms_at_least) ? "at least " : "";
   const disk = state.disks[0];
   setText(figures.in.number, rate(totals.produced_per_second));
   setText(figures.in.note, [`${bytes(totals.produced_bytes_per_second)}/s`,
@@ -353,7 +358,7 @@ function drawFigures(state, complete) {
   setText(figures.out.note, complete ? `by ${plural(groups.length, "group")}` : "");
   drawLine(figures.out.svg, state.history, moment => moment.consumed_per_second);
   setText(figures.lag.number, count(state.totals ? state.totals.lag_records : complete ? lag : null));
-  setText(figures.lag.note, !complete ? "" : oldest ? `oldest has waited ${span(oldest)}` :
+  setText(figures.lag.note, !complete ? "" : oldest ? `oldest has waited ${bound}${span(oldest)}` :
     groups.some(group => group.unknown_partitions) ? "not known for all partitions" : lag ? "" : "all caught up");
   drawLine(figures.lag.svg, state.history, moment => moment.lag_records);
   const known = disk && disk.size_bytes !== null;
