@@ -36,6 +36,10 @@ const struct kb_opt kb_group_reset_opts[] = {
 	{ 0 }
 };
 
+/* How long a reset waits for the election of a leader, and how often it looks */
+#define LEADER_MS	30000
+#define LEADER_STEP_MS	100
+
 /* BACK_FROM_END has no option here: see kb_group_set_start() */
 enum target { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, SHIFT_BY, TO_CURRENT, TARGETS, BACK_FROM_END };
 
@@ -52,7 +56,9 @@ static const char *const target_opts[TARGETS] = {
  * @end: high watermark
  * @before: committed offset, -1 none
  * @offset: new offset
- * @remote: this broker has no replica, and does not know @start and @end
+ * @remote: this broker does not lead, so only the leader knows @start and @end
+ * @follows: this broker has a replica, which may be behind
+ * @leaderless: it is a partition of a cluster, and has no leader
  */
 struct place {
 	const char *topic;
@@ -62,6 +68,8 @@ struct place {
 	int64_t before;
 	int64_t offset;
 	bool remote;
+	bool follows;
+	bool leaderless;
 };
 
 /**
@@ -182,14 +190,18 @@ static int64_t committed(const struct reset *r, const char *topic, int32_t parti
  * struct finding - the partitions of a topic being taken
  * @r: where to
  * @topic: the topic
+ * @self: node.id of this broker
  */
 struct finding {
 	struct reset *r;
 	const char *topic;
+	int32_t self;
 };
 
 static void take_place(const struct kb_nl_msg *msg, void *arg)
 {
+	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]);
+	int32_t leader = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_LEADER]);
 	struct finding *finding = arg;
 	struct reset *r = finding->r;
 	struct place *place;
@@ -201,15 +213,18 @@ static void take_place(const struct kb_nl_msg *msg, void *arg)
 		.partition = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
 		.start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]),
 		.end = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]),
-		.remote = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE,
+		.follows = state == KBROKER_PARTITION_STATE_FOLLOWER,
 	};
+	place->remote = place->follows || state == KBROKER_PARTITION_STATE_REMOTE ||
+			(leader >= 0 && leader != finding->self);
+	place->leaderless = place->remote && leader < 0;
 	place->before = committed(r, place->topic, place->partition);
 }
 
-static int find_places(struct kb_nl *nl, struct reset *r, const struct kb_group_topic *topic)
+static int list_places(struct kb_nl *nl, struct reset *r, const struct kb_group_topic *topic)
 {
+	struct finding finding = { r, topic->name, kb_own_id(nl) };
 	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
-	struct finding finding = { r, topic->name };
 	size_t from = r->count, to = from, i;
 	uint8_t *wanted;
 	int ret;
@@ -227,6 +242,38 @@ static int find_places(struct kb_nl *nl, struct reset *r, const struct kb_group_
 	r->count = to;
 	free(wanted);
 	return ret;
+}
+
+/*
+ * Without a leader, a follower's device would answer with its own offsets, so wait for one.
+ * With @only_new, leave out the partitions for which the group has an offset.
+ */
+static int find_places(struct kb_nl *nl, struct reset *r, const struct kb_group_topic *topic,
+		       bool only_new)
+{
+	int64_t end = kb_mono_ms() + LEADER_MS;
+	size_t from = r->count, to, i;
+	int32_t leaderless;
+	int ret;
+
+	do {
+		r->count = from;
+		ret = list_places(nl, r, topic);
+		leaderless = -1;
+		for (i = to = from; i < r->count; i++) {
+			if (only_new && r->places[i].before >= 0)
+				continue;
+			if (r->places[i].leaderless)
+				leaderless = r->places[i].partition;
+			r->places[to++] = r->places[i];
+		}
+		r->count = to;
+		if (ret != KB_OK || leaderless < 0)
+			return ret;
+	} while (kb_mono_ms() < end && !kb_poll(NULL, 0, LEADER_STEP_MS));
+	return kb_fail(EHOSTUNREACH, "'kbroker cluster status' shows brokers that are down",
+		       "cannot find the offsets of %s partition %" PRId32 ": it has no leader",
+		       topic->name, leaderless);
 }
 
 /* like Kafka's tool: move an offset outside the log to the nearer end of it, with a warning */
@@ -294,21 +341,33 @@ static int choose(const struct reset *r, const struct kb_topic_dev *dev, struct 
 	return ret;
 }
 
-/* The device asks the partition's leader. */
+/*
+ * The device asks the leader, unless this broker's replica counts as in sync. That one can still be
+ * behind, so it first has to get what the leader has committed.
+ */
 static int find_remote_ends(const struct kb_topic_dev *dev, struct place *place)
 {
 	struct kbroker_position at = { .partition = -1 };
 	int fd, ret = kb_partition_open(dev, place->partition, O_RDONLY | O_NONBLOCK, &fd);
+	int err;
 
 	if (ret != KB_OK)
 		return ret;
-	if (ioctl(fd, KBROKER_IOC_GET_POSITION, &at))
-		ret = kb_fail_errno(errno, "cannot ask the leader of %s partition %" PRId32 " for its offsets",
-				    place->topic, place->partition);
-	close(fd);
+	err = place->follows ? -kb_partition_catch_up(dev, place->partition) : 0;
+	if (!err && ioctl(fd, KBROKER_IOC_GET_POSITION, &at))
+		err = errno;
 	place->start = at.log_start;
 	place->end = at.log_end;
-	return ret;
+	/* A follower's log can end above the high watermark, at which a seek stops. */
+	if (!err && place->follows && at.log_end > at.high_watermark) {
+		place->end = lseek(fd, at.log_end, SEEK_SET);
+		err = place->end < 0 ? errno : 0;
+	}
+	close(fd);
+	if (err)
+		return kb_fail_errno(err, "cannot ask the leader of %s partition %" PRId32
+				     " for its offsets", place->topic, place->partition);
+	return KB_OK;
 }
 
 static int choose_all(struct reset *r)
@@ -413,7 +472,7 @@ static int reset(struct kb_nl *nl, struct reset *r)
 		kb_warn("group %s has members: its offsets can be reset once all have left", r->group);
 	ret = r->topics_count ? KB_OK : find_topics(r);
 	for (i = 0; i < r->topics_count && ret == KB_OK; i++)
-		ret = find_places(nl, r, &r->topics[i]);
+		ret = find_places(nl, r, &r->topics[i], false);
 	if (ret == KB_OK)
 		ret = choose_all(r);
 	if (ret == KB_OK && !dry)
@@ -474,19 +533,14 @@ int kb_group_set_start(struct kb_nl *nl, const struct kb_groups *now, const char
 		       const char *topic, const char *start)
 {
 	struct reset r = { .group = group, .now = *now };
-	size_t to = 0, i;
 	int ret;
 
 	ret = read_start(&r, "offset", start);
 	if (ret == KB_OK) {
 		r.topics = kb_alloc(sizeof(*r.topics));
 		r.topics[r.topics_count++] = (struct kb_group_topic){ .name = kb_strdup(topic) };
-		ret = find_places(nl, &r, &r.topics[0]);
+		ret = find_places(nl, &r, &r.topics[0], true);
 	}
-	for (i = 0; i < r.count; i++)
-		if (r.places[i].before < 0)
-			r.places[to++] = r.places[i];
-	r.count = to;
 	if (ret == KB_OK)
 		ret = choose_all(&r);
 	if (ret == KB_OK)

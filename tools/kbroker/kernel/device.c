@@ -20,6 +20,10 @@
 #include "kernel/device.h"
 #include "lib/comeback.h"
 
+/* How long a follower may lack records that its leader has reported */
+#define CATCH_UP_MS	30000
+#define CATCH_UP_STEP_MS 10
+
 /** kb_topic_name_problem() - the rule that a topic's name breaks, or NULL */
 const char *kb_topic_name_problem(const char *name)
 {
@@ -455,4 +459,46 @@ int kb_parse_partitions(const char *option, const char *text, uint32_t partition
 	if (text && !*text)
 		return kb_usage("--%s: the list is empty", option);
 	return KB_OK;
+}
+
+/* Whether a ".now" node has more records than this broker can give it yet */
+static bool is_behind(int fd)
+{
+	struct kbroker_seek_time end = { .timestamp = INT64_MAX, .partition = -1 };
+	char bytes[4096];
+	ssize_t n;
+
+	/* Other errors are left to the reader of the partition. */
+	if (ioctl(fd, KBROKER_IOC_SEEK_TIME, &end))
+		return false;
+	while ((n = read(fd, bytes, sizeof(bytes))) > 0)
+		;
+	return n && errno == EAGAIN;
+}
+
+/**
+ * kb_partition_catch_up() - wait until this broker has all that a partition's leader has committed
+ * @dev: the topic
+ * @partition: the partition
+ *
+ * Return: 0 or a negative errno.
+ */
+int kb_partition_catch_up(const struct kb_topic_dev *dev, int32_t partition)
+{
+	char *path = kb_asprintf("%s/%d.now", dev->dir, partition);
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), err = fd < 0 ? -errno : 0;
+	int64_t end = kb_mono_ms() + CATCH_UP_MS;
+
+	free(path);
+	/* A partition that is missing or offline is reported later. */
+	if (err)
+		return err == -ENOENT || err == -EIO ? 0 : err;
+	while (!err && is_behind(fd)) {
+		if (kb_mono_ms() >= end)
+			err = -ETIMEDOUT;
+		else if (kb_poll(NULL, 0, CATCH_UP_STEP_MS))
+			err = -EINTR;
+	}
+	close(fd);
+	return err;
 }

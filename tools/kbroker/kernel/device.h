@@ -30,6 +30,7 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev);
 int kb_topic_dev_await(const char *topic, struct kb_topic_dev *dev);
 void kb_topic_dev_release(struct kb_topic_dev *dev);
 int kb_partition_open(const struct kb_topic_dev *dev, int32_t partition, int flags, int *fd);
+int kb_partition_catch_up(const struct kb_topic_dev *dev, int32_t partition);
 int kb_batches_open(const char *root, const char *topic, const void *id, int32_t partition);
 int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd);
 int kb_check_queue(const char *group);

@@ -157,6 +157,9 @@ int kb_op_result(struct kb_nl *nl, int err, uint32_t id, const char *hint, const
 	kb_printf(5, 6);
 int kb_op_wait(struct kb_nl *nl, uint32_t id, const char *what);
 
+/* replicas.c: this broker's place among the replicas of a partition */
+int32_t kb_own_id(struct kb_nl *nl);
+
 /* configs.c: the effective configs of the broker (@topic NULL) or of a topic */
 int kb_configs_print(struct kb_nl *nl, const char *topic);
 int kb_configs_json(struct kb_nl *nl, struct kb_json *js, const char *topic);

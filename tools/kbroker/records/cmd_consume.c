@@ -252,7 +252,7 @@ static int seek_source(struct consume *c, struct source *src)
 	struct kbroker_position pos = { .partition = -1 };
 	struct kbroker_seek_time time = { .timestamp = c->start.value, .partition = -1 };
 	off_t reached = 0;
-	int err = c->only_latest ? kb_latest_catch_up(&c->dev, src->partition) : 0;
+	int err = c->only_latest ? kb_partition_catch_up(&c->dev, src->partition) : 0;
 
 	if (err && !is_away(c, src))
 		return kb_fail_errno(-err,

@@ -6,21 +6,14 @@
  * has its own entry for a key until the end, and a tombstone stays: it may be later than another partition's value.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 #include <sys/param.h>
 
 #include "kbroker.h"
 #include "records/latest.h"
-
-/* How long a follower may lack records that its leader has reported */
-#define CATCH_UP_MS	30000
-#define CATCH_UP_STEP_MS 10
 
 #define BYTES_DEFAULT	(256 << 20)
 /* the tree's node, and the allocator's share of it and of the entry */
@@ -201,39 +194,4 @@ void kb_latest_print(const struct kb_latest *latest, const char *topic, struct k
 			     "'--exit --key KEY --json' prints all records of a key",
 			     "topic %s: the latest value was chosen by timestamp for keys that are in several partitions (%"
 			     PRIu64 ")", topic, walk.shared_keys);
-}
-
-/* Whether a ".now" node has more records than this broker can give it yet */
-static bool is_behind(int fd)
-{
-	struct kbroker_seek_time end = { .timestamp = INT64_MAX, .partition = -1 };
-	char bytes[4096];
-	ssize_t n;
-
-	/* Other errors are left to the reader of the partition. */
-	if (ioctl(fd, KBROKER_IOC_SEEK_TIME, &end))
-		return false;
-	while ((n = read(fd, bytes, sizeof(bytes))) > 0)
-		;
-	return n && errno == EAGAIN;
-}
-
-int kb_latest_catch_up(const struct kb_topic_dev *dev, int32_t partition)
-{
-	char *path = kb_asprintf("%s/%d.now", dev->dir, partition);
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), err = fd < 0 ? -errno : 0;
-	int64_t end = kb_mono_ms() + CATCH_UP_MS;
-
-	free(path);
-	/* A partition that is missing or offline is reported later. */
-	if (err)
-		return err == -ENOENT || err == -EIO ? 0 : err;
-	while (!err && is_behind(fd)) {
-		if (kb_mono_ms() >= end)
-			err = -ETIMEDOUT;
-		else if (kb_poll(NULL, 0, CATCH_UP_STEP_MS))
-			err = -EINTR;
-	}
-	close(fd);
-	return err;
 }

@@ -24,14 +24,6 @@ struct kb_latest {
 int kb_latest_init(struct kb_latest *latest);
 void kb_latest_release(struct kb_latest *latest);
 
-/**
- * kb_latest_catch_up() - wait until this broker has all that a partition's leader has committed
- * @dev: the topic
- * @partition: the partition
- *
- * Return: 0 or a negative errno.
- */
-int kb_latest_catch_up(const struct kb_topic_dev *dev, int32_t partition);
 
 /**
  * kb_latest_put() - replace the record of a key by a copy of a later one

@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 #include "kbroker.h"
-#include "records/latest.h"
+#include "kernel/device.h"
 #include "records/strays.h"
 #include "records/walk.h"
 
@@ -228,7 +228,7 @@ void kb_strays_update(struct kb_strays *strays, const struct kb_topic_dev *dev,
 
 		reader.fd = kb_batches_open(root, dev->topic, info->topic_id, reader.partition);
 		progress->is_complete = reader.fd >= 0 && !kb_interrupted() &&
-					!kb_latest_catch_up(dev, reader.partition) &&
+					!kb_partition_catch_up(dev, reader.partition) &&
 					!read_to_end(&reader, &progress->next);
 		if (reader.fd >= 0)
 			close(reader.fd);
