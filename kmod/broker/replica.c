@@ -121,9 +121,7 @@ bool kbr_replica_knows_bounds(struct kbr_partition *part)
 		return true;
 	spin_lock(&reps->lock);
 	if (reps->role == KBROKER_REPLICA_ROLE_FOLLOWER)
-		knows = !kbr_partition_is_lost(part) &&
-			(reps->state.leader < 0 ||
-			 kbr_id_set_has(&reps->state.isr, READ_ONCE(part->topic->broker->id)));
+		knows = !kbr_partition_is_lost(part) && !reps->out_of_sync;
 	else
 		knows = reps->role == KBROKER_REPLICA_ROLE_LEADER ||
 			reps->state.partition_epoch < 0;
@@ -490,6 +488,8 @@ static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replic
 	swap(reps->progress, progress);
 	reps->followers = followers;
 	WRITE_ONCE(reps->role, role);
+	WRITE_ONCE(reps->out_of_sync, role == KBROKER_REPLICA_ROLE_FOLLOWER && state->leader >= 0 &&
+		   !kbr_id_set_has(&state->isr, READ_ONCE(part->topic->broker->id)));
 	spin_unlock(&reps->lock);
 	kfree(progress);
 	return new_role;
@@ -725,6 +725,11 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 		kbr_replica_give_up(part);
 		/* Wake device writers that wait in poll() for the in-sync set to become large enough. */
 		wake_up_all(&part->topic->broker->unsynced_wait);
+		/* Readers that wait at the end of this replica now have to ask the leader. */
+		if (reps->out_of_sync) {
+			kbr_partition_wake(part);
+			wake_up_all(&part->topic->wait);
+		}
 		return 0;
 	}
 	switch (role) {

@@ -113,6 +113,7 @@ struct kbr_replica_progress {
  * @lock: protects all members; only wait queue locks nest inside it; any context but interrupts
  * @role: enum kbroker_replica_role (also READ_ONCE)
  * @followed: the partition is registered with the fetcher (operations only)
+ * @out_of_sync: follower: there is a leader, and this replica is not in the ISR (also READ_ONCE)
  * @fetched: the fetcher's state for the partition; NULL if it is not fetched (RCU; owned by the fetcher)
  * @state: as received from the controller; @state.leader_epoch is -1 until then
  * @wanted: the in-sync set requested from the controller; empty if none
@@ -151,6 +152,7 @@ struct kbr_replicas {
 	spinlock_t lock;
 	u8 role;
 	bool followed;
+	bool out_of_sync;
 	bool absent;
 	bool recopied;
 	struct kbr_link_part __rcu *fetched;

@@ -183,3 +183,18 @@ void kbr_replica_check_room(struct kbr_partition *part)
 	kbr_replica_resign(part);
 	kbr_partition_wake(part);
 }
+
+void kbr_replicas_hand_over_txns(struct kbr_broker *broker)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(broker, KBR_TXN_TOPIC);
+	int idx = srcu_read_lock(&broker->io);
+	struct kbr_partition *part;
+	unsigned int i;
+
+	for (i = 0; topic && !kbr_topic_gone(topic) && (part = kbr_topic_partition(topic, i)); i++) {
+		kbr_replica_hand_over(part);
+		kbr_partition_wake(part);
+	}
+	srcu_read_unlock(&broker->io, idx);
+	kbr_topic_put(topic);
+}

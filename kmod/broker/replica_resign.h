@@ -42,6 +42,13 @@ void kbr_replica_hand_over(struct kbr_partition *part);
  * Context: upkeep, after retention, inside an I/O section.
  */
 void kbr_replica_check_room(struct kbr_partition *part);
+/**
+ * kbr_replicas_hand_over_txns() - kbr_replica_hand_over() for all of __transaction_state
+ *
+ * On a disk that has become full, each partition would otherwise fail transactions until the upkeep
+ * after its first write. Context: process, may sleep.
+ */
+void kbr_replicas_hand_over_txns(struct kbr_broker *broker);
 /** kbr_replicas_withdraw() - set kbr_broker.withdrawn and act on it; may sleep, but does no I/O */
 void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn);
 

@@ -480,10 +480,11 @@ size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t
  * @offset: the offset to read from
  *
  * That is so if this broker has no replica, or if its follower has not reached @offset yet, is lost, or has no open log
- * while that is being recreated. Only the leader reads remote storage.
- * Context: any.
+ * while that is being recreated. Only the leader reads remote storage. A follower that is out of
+ * sync may never advance, so nobody waits at its end, or for the end of a transaction in it.
+ * Context: any but interrupts.
  */
-bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
+bool kbr_reader_is_remote(struct kbr_partition *part, s64 offset)
 {
 	const struct kbr_replicas *reps = part->replicas;
 
@@ -493,7 +494,9 @@ bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
 	       (READ_ONCE(reps->role) == KBROKER_REPLICA_ROLE_FOLLOWER &&
 		(offset > kbr_partition_hw(part) || kbr_partition_is_lost(part) ||
 		 !kbr_partition_opened(part) ||
-		 (kbr_log_has_remote(&part->log) && offset < kbr_log_start(&part->log))));
+		 (kbr_log_has_remote(&part->log) && offset < kbr_log_start(&part->log)) ||
+		 (unlikely(READ_ONCE(reps->out_of_sync)) &&
+		  max(offset, kbr_log_floor(&part->log)) >= kbr_partition_stable(part))));
 }
 
 /* Find or create the reader's remote read state for @part; NULL on -ENOMEM. */
@@ -945,7 +948,7 @@ int kbr_reader_next(struct kbr_open *open)
 }
 
 /* May the local log have a compaction gap at @position? A copied log can have gaps before it was ever cleaned. */
-static bool kbr_reader_may_gap(const struct kbr_partition *part, s64 position)
+static bool kbr_reader_may_gap(struct kbr_partition *part, s64 position)
 {
 	return (READ_ONCE(part->topic->config.log.compact) || position < kbr_log_cleaned(&part->log)) &&
 	       !kbr_reader_is_remote(part, position);

@@ -34,7 +34,7 @@ void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old);
 void kbr_reader_move_member(struct kbr_open *open, struct kbr_devgroup_part *begun);
 void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset);
 void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset);
-bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset);
+bool kbr_reader_is_remote(struct kbr_partition *part, s64 offset);
 int kbr_reader_look_remote(struct kbr_open *open, unsigned int index,
 			   struct kbr_remote_chunk **chunk);
 void kbr_reader_took_remote(struct kbr_open *open, unsigned int index,

@@ -344,6 +344,8 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 		}
 	}
 	kbr_devgroup_fill(dg);
+	for (i = 0; unlikely(dg->lead) && dg->members_count > 1 && i < dg->count; i++)
+		kbr_devgroup_lead_avoid_lagging(dg->parts[i]);
 }
 
 /* Can @sp be taken from its owner right now? The caller holds the owner's lock. */

@@ -38,6 +38,48 @@ bool kbr_devgroup_node_has_replica(const struct kbr_devgroup_member *member,
 	return !kbr_replica_get(part, &state, &role) || kbr_id_set_has(&state.replicas, node->id);
 }
 
+/* Has @member's node a replica that is out of sync, other than one that is being added? */
+static bool kbr_devgroup_node_lags(const struct kbr_devgroup_member *member,
+				   const struct kbr_replica_state *state)
+{
+	s32 id = kbr_devgroup_node_id(member);
+	unsigned int i;
+
+	for (i = 0; i < state->replicas.count; i++)
+		if (state->replicas.id[i] == id)
+			return !(state->adding & BIT(i)) && !kbr_id_set_has(&state->isr, id);
+	return false;
+}
+
+/*
+ * The coordinator cannot tell whether such a node still reaches the leader. Its partition goes to
+ * the node with the fewest for each device, but stays with an owner that can read it.
+ */
+void kbr_devgroup_lead_avoid_lagging(struct kbr_devgroup_part *sp)
+{
+	struct kbr_devgroup_member *member, *best = NULL;
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+
+	if (!sp->target || !kbr_replica_get(sp->part, &state, &role) || state.leader < 0 ||
+	    !kbr_devgroup_node_lags(sp->target, &state))
+		return;
+	list_for_each_entry(member, &sp->dg->members, node) {
+		if (member->away || kbr_devgroup_node_lags(member, &state))
+			continue;
+		if (!best || member == sp->owner ||
+		    (u64)member->has * best->weight < (u64)best->has * member->weight)
+			best = member;
+		if (member == sp->owner)
+			break;
+	}
+	if (!best)
+		return;
+	sp->target->has--;
+	sp->target = best;
+	best->has++;
+}
+
 s32 kbr_devgroup_node_id(const struct kbr_devgroup_member *member)
 {
 	return container_of(member, struct kbr_devgroup_node, member)->id;
@@ -205,8 +247,10 @@ static void kbr_devgroup_lead_watch(struct work_struct *work)
 	LIST_HEAD(gone);
 
 	mutex_lock(&dg->lock);
-	if (!dg->ended)
+	if (!dg->ended) {
 		again = kbr_devgroup_lead_check(dg, &gone);
+		kbr_devgroup_balance(dg);
+	}
 	mutex_unlock(&dg->lock);
 	list_for_each_entry_safe(member, next, &gone, node)
 		kbr_devgroup_node_put(kbr_devgroup_node_of(member));

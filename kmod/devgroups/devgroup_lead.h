@@ -16,6 +16,11 @@ bool kbr_devgroup_lead_waits(const struct kbr_devgroup *dg);
 /** kbr_devgroup_node_has_replica() - does the node that @member stands for have a replica of @part? */
 bool kbr_devgroup_node_has_replica(const struct kbr_devgroup_member *member,
 				   struct kbr_partition *part);
+/**
+ * kbr_devgroup_lead_avoid_lagging() - plan @sp for another node if its target's replica is out of
+ * sync, even above that node's quota; kbr_devgroup.lock held
+ */
+void kbr_devgroup_lead_avoid_lagging(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_node_readers() - number of devices that the node has listed; kbr_devgroup.lock held */
 unsigned int kbr_devgroup_node_readers(const struct kbr_devgroup_member *member);
 /** kbr_devgroup_node_describe() - describe the node's @nth device in @info; kbr_devgroup.lock held */

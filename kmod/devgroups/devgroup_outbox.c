@@ -225,6 +225,19 @@ void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id)
 	spin_unlock(&outbox->lock);
 }
 
+void kbr_devgroups_upkeep(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_node *node;
+
+	spin_lock(&outbox->lock);
+	/* The delay lets the nodes of a group share one run. */
+	list_for_each_entry(node, &outbox->nodes, all)
+		if (READ_ONCE(node->dg->members_count) > 1 && !outbox->stopped)
+			kbr_devgroup_watch_locked(broker, node, 1);
+	spin_unlock(&outbox->lock);
+}
+
 void kbr_devgroups_topic_grown(struct kbr_topic *topic)
 {
 	struct kbr_devgroup_outbox *outbox = topic->broker->devgroup_outbox;

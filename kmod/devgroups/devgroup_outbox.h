@@ -111,6 +111,8 @@ s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct 
 
 /** kbr_devgroups_peer_changed() - peer @id has another epoch, was fenced, or is gone */
 void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id);
+/** kbr_devgroups_upkeep() - rebalance the groups on several nodes, to follow changes of the ISRs */
+void kbr_devgroups_upkeep(struct kbr_broker *broker);
 /** kbr_devgroups_topic_grown() - have the added partitions of @topic granted, also if its groups are idle; may sleep */
 void kbr_devgroups_topic_grown(struct kbr_topic *topic);
 

@@ -5,6 +5,7 @@
  * processes.
  */
 #include "broker/partition_lag.h"
+#include "broker/replica.h"
 #include "netlink/nl.h"
 #include "ops/handle_view.h"
 
@@ -18,12 +19,13 @@ struct kbr_nl_handle {
 	struct kbr_handle_info info;
 };
 
-/* Put a reader's position and lag, unless the log is not open. */
+/* Put a reader's position and lag, unless the log is not open, or is out of sync. */
 static int kbr_nl_handle_fill_lag(struct sk_buff *skb, struct kbr_nl_handle *handle)
 {
 	struct kbr_partition_lag lag;
 
-	if (kbr_partition_get_lag(handle->part, handle->info.position, !handle->info.uncommitted,
+	if (!kbr_replica_knows_bounds(handle->part) ||
+	    kbr_partition_get_lag(handle->part, handle->info.position, !handle->info.uncommitted,
 				  &lag))
 		return 0;
 	if (kbr_nl_put_u64(skb, KBROKER_A_HANDLE_POSITION, lag.position) ||

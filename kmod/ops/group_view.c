@@ -12,6 +12,7 @@
 
 #include "broker/cluster.h"
 #include "broker/partition_lag.h"
+#include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
@@ -274,7 +275,8 @@ void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
 	part = kbr_topic_partition(topic, entry->partition);
 	if (part)
 		kbr_replica_refresh_hw(part);
-	if (part && !kbr_partition_get_readable_lag(part, position, &lag)) {
+	if (part && kbr_replica_knows_bounds(part) &&
+	    !kbr_partition_get_readable_lag(part, position, &lag)) {
 		entry->placed = true;
 		entry->start = lag.start;
 		entry->end = lag.hw;

@@ -20,7 +20,8 @@ void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_view_entry 
  * kbr_group_tell_place() - add the offsets of partition @entry->partition of topic @name, and the group's lag
  * @bound: for a position in remote storage, give a lower bound of the lag in time instead of -1
  *
- * @entry is unchanged if this broker has no log of the partition. Context: may sleep.
+ * @entry is unchanged if this broker has no log of the partition, or one that is out of sync.
+ * Context: may sleep.
  */
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
 			  struct kbr_group_offset_view_entry *entry, bool bound);

@@ -23,6 +23,7 @@
 #include "broker/replica_isr.h"
 #include "broker/replica_resign.h"
 #include "broker/topic.h"
+#include "devgroups/devgroup_outbox.h"
 #include "groups/group.h"
 #include "ops/losses.h"
 #include "ops/scrub.h"
@@ -186,7 +187,7 @@ static bool kbr_upkeep_check_full(struct kbr_broker *broker)
 
 static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool retain)
 {
-	bool full = kbr_upkeep_check_full(broker);
+	bool full = kbr_upkeep_check_full(broker), was_full = READ_ONCE(broker->disk_full);
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	bool held = false;
@@ -209,6 +210,8 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 			break;
 		}
 	}
+	if (broker->found_full && !was_full)
+		kbr_replicas_hand_over_txns(broker);
 	WRITE_ONCE(broker->disk_full, broker->found_full);
 	if (retain && held)
 		queue_work(broker->work_wq, &broker->held);
@@ -290,6 +293,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_buffer_cache_drain(broker->buffer_cache);
 	kbr_spares_drain();
 	kbr_groups_upkeep(broker, expiry_ms);
+	kbr_devgroups_upkeep(broker);
 	kbr_txns_upkeep(broker, expiry_ms);
 	kbr_scrub_run(broker, now_ms);
 	kbr_trash_tidy(broker, expiry_ms);

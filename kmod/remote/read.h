@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Device reads of partitions that have no replica on this broker. The records
+ * Device reads of records that no replica on this broker has (kbr_reader_is_remote()). They
  * are fetched from the leader, as a consumer would fetch them.
  *
  * A reader has a "want" (struct kbr_remote_want) for each such partition: it sets the offset from which it needs

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "broker/partition_lag.h"
 #include "broker/partition_read.h"
+#include "broker/replica.h"
 #include "share/look.h"
 #include "share/queue.h"
 
@@ -295,7 +296,8 @@ static int kbr_look_finish(struct kbr_look *look, bool jobs, struct kbr_wire_wri
 		ret = 0;
 	} else {
 		KBR_FIGURE(entry, LEADER_ERROR) = -ret;
-		if (!look->part || !kbr_look_log(look->part, entry))
+		if (!look->part || !kbr_replica_knows_bounds(look->part) ||
+		    !kbr_look_log(look->part, entry))
 			KBR_FIGURE(entry, WAITING) = -1;
 		kbr_group_put_queue(w, entry);
 		ret = 1;

@@ -146,7 +146,10 @@ static int kbr_txn_own_place(struct kbr_txns *txns)
 	if (!topic)
 		return -ENODEV;
 	index = kbr_txn_own_choose(&txns->coord, topic, get_random_u32() % txns->coord.partitions);
-	if (index < 0)
+	/* A broker with a full disk has handed its partitions over, and must not ask them back. */
+	if (index < 0 && READ_ONCE(txns->broker->disk_full))
+		index = -ENOSPC;
+	else if (index < 0)
 		kbr_txn_own_elect(txns, topic);
 	kbr_topic_put(topic);
 	return index;

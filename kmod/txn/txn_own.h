@@ -20,6 +20,7 @@ struct kbr_broker;
  *
  * Return: 0; an error of kbr_txns_ready(), which creates the topic; -EHOSTDOWN if this broker coordinates no
  * partition now. It has then asked the controller for one, if it is eligible, and the caller should retry.
+ * -ENOSPC instead, without asking, if its disk is full.
  */
 int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE]);
 /** kbr_txn_own_return() - make @id available for reuse, after its transaction has ended */

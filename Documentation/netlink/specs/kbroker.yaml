@@ -1737,7 +1737,9 @@ attribute-sets:
         name: position
         type: s64
         byte-order: big-endian
-        doc: Offset of the next record to be read; readers only. A queue's worker has no position and no lag.
+        doc: |
+          Offset of the next record to be read; readers only. A queue's worker has
+          no position and no lag, nor has a reader without an in-sync replica here.
       -
         name: lag-records
         type: u64

@@ -171,7 +171,8 @@ static void print_lag(const struct kb_group_lag *lag)
 	else
 		kb_field("lag", "%" PRId64 " records", lag->records);
 	if (lag->unknown > lag->unread)
-		kb_field("not counted", "%zu partition%s without a replica here: run this at a broker that has one",
+		kb_field("not counted",
+			 "%zu partition%s without an in-sync replica here: run this at its leader",
 			 lag->unknown - lag->unread, lag->unknown - lag->unread == 1 ? "" : "s");
 	if (lag->held)
 		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "groups/groups.h"
+#include "kernel/objects.h"
 #include "kernel/remote.h"
 
 /* Partitions that are added to all groups together; one offset of a client can stand for 10,000 */
@@ -19,12 +20,14 @@
 /**
  * struct topic - a topic that some group reads
  * @name: its name
+ * @self: node.id of this broker
  * @parts: each partition, as a group finds it that begins at the log start; none if the topic is gone
  * @local_starts: for each partition, the first offset on this broker's disk
  * @count: how many
  */
 struct topic {
 	char *name;
+	int32_t self;
 	struct kb_group_offset *parts;
 	int64_t *local_starts;
 	size_t count;
@@ -34,13 +37,13 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
 	const struct nlattr *stable = msg->attrs[KBROKER_A_PARTITION_LAST_STABLE_OFFSET];
+	struct topic *topic = arg;
 	struct kb_group_offset at = {
 		.partition = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
 		.committed = -1, .commit_ms = -1, .position = -1, .start = -1, .end = -1,
 		.lag = -1, .lag_bytes = -1, .lag_ms = -1, .owner = -1, .untouched = true,
-		.away = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE,
+		.away = !kb_knows_ends(msg, topic->self),
 	};
-	struct topic *topic = arg;
 	int64_t local_start = kb_remote_of(msg).local_start;
 	int64_t age = kb_now_ms() - kb_attr_s64(oldest);
 
@@ -67,7 +70,7 @@ static int compare_topics(const void *a, const void *b)
 }
 
 /* @known: the topics that were asked for, for tsearch(3) */
-static const struct topic *topic_of(struct kb_nl *nl, void **known, char *name)
+static const struct topic *topic_of(struct kb_nl *nl, void **known, char *name, int32_t self)
 {
 	struct topic key = { .name = name }, **found = tsearch(&key, known, compare_topics);
 	struct nl_msg *msg;
@@ -78,6 +81,7 @@ static const struct topic *topic_of(struct kb_nl *nl, void **known, char *name)
 		return *found;
 	*found = kb_alloc(sizeof(key));
 	(*found)->name = kb_strdup(name);
+	(*found)->self = self;
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
 	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, name);
 	kb_nl_call(nl, msg, take_partition, *found);
@@ -138,6 +142,7 @@ static void add_topic(struct kb_group *group, size_t known, const struct topic *
 void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups)
 {
 	size_t left = ADDED_MAX, i, n, known;
+	int32_t self = groups->count ? kb_own_id(nl) : -1;
 	void *topics = NULL;
 
 	for (i = 0; i < groups->count; i++) {
@@ -145,7 +150,9 @@ void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups)
 
 		for (n = 0, known = group->count; n < known; n++)
 			if (!n || strcmp(group->offsets[n].topic, group->offsets[n - 1].topic))
-				add_topic(group, known, topic_of(nl, &topics, group->offsets[n].topic), &left);
+				add_topic(group, known,
+					  topic_of(nl, &topics, group->offsets[n].topic, self),
+					  &left);
 		if (group->count > known)
 			qsort(group->offsets, group->count, sizeof(*group->offsets), kb_group_compare_offsets);
 	}

@@ -68,7 +68,7 @@ struct kb_group_member {
  * @owner: index of the member that has it, -1 none
  * @in_store: its next record is only in remote storage, so @lag_ms is a lower bound
  * @untouched: the group has only other partitions of the topic
- * @away: its lag is not known, because neither this broker nor the coordinator has a replica
+ * @away: its lag is not known: neither this broker nor the coordinator has a replica in sync
  * @queue: its jobs, in a share group (queue.h); else NULL
  */
 struct kb_group_offset {

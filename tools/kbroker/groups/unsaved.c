@@ -31,7 +31,7 @@ static void take_range(const struct kb_nl_msg *msg, void *arg)
 	struct kb_unsaved_range range = { .end = -1 };
 	struct kb_unsaved *all = arg;
 
-	if (kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) != KBROKER_PARTITION_STATE_REMOTE) {
+	if (kb_knows_ends(msg, all->self)) {
 		range.start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]);
 		range.end = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]);
 	}
@@ -69,6 +69,7 @@ void kb_unsaved_begin(struct kb_unsaved *all, struct kb_nl *nl, const char *topi
 
 	*all = (struct kb_unsaved) { topic };
 	if (names && *names) {
+		all->self = kb_own_id(nl);
 		msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
 		kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
 		kb_nl_call(nl, msg, take_range, all);

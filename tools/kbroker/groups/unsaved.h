@@ -12,6 +12,7 @@
  * @partitions: number of @ranges
  * @holds: its backups and mirrors
  * @count: number of @holds
+ * @self: node.id of this broker
  */
 struct kb_unsaved {
 	const char *topic;
@@ -19,6 +20,7 @@ struct kb_unsaved {
 	size_t partitions;
 	struct kb_unsaved_hold *holds;
 	size_t count;
+	int32_t self;
 };
 
 /** kb_unsaved_begin() - read the positions of the holds of @topic, before the deletion */

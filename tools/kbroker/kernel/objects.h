@@ -159,6 +159,7 @@ int kb_op_wait(struct kb_nl *nl, uint32_t id, const char *what);
 
 /* replicas.c: this broker's place among the replicas of a partition */
 int32_t kb_own_id(struct kb_nl *nl);
+bool kb_knows_ends(const struct kb_nl_msg *partition, int32_t self);
 
 /* configs.c: the effective configs of the broker (@topic NULL) or of a topic */
 int kb_configs_print(struct kb_nl *nl, const char *topic);

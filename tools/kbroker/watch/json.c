@@ -411,8 +411,8 @@ static void processes_json(struct kb_json *js, const struct kb_snap *now, const 
 		kb_json_u64(js, "partitions", process->count);
 		kb_json_bool(js, "reads", reads);
 		kb_json_bool(js, "writes", process->direction & KBROKER_DIRECTION_WRITE);
-		kb_json_known(js, "lag_records", process->follows ? process->records : -1);
-		kb_json_known(js, "lag_bytes", process->follows ? process->bytes : -1);
+		kb_json_known(js, "lag_records", process->records);
+		kb_json_known(js, "lag_bytes", process->records < 0 ? -1 : process->bytes);
 		kb_json_known(js, "lag_ms", process->follows ? process->lag_ms : -1);
 		kb_json_known(js, "lost", reads ? (int64_t)process->lost : -1);
 		rate_json(js, "records_per_second", process->rate);

@@ -365,7 +365,7 @@ static void take_handle(const struct kb_nl_msg *msg, void *arg)
 		.follows = msg->attrs[KBROKER_A_HANDLE_LOST],
 		.count = 1,
 		.position = position ? kb_attr_s64(position) : 0,
-		.records = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_RECORDS]),
+		.records = position ? kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_RECORDS]) : -1,
 		.bytes = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_BYTES]),
 		.lag_ms = age ? kb_attr_s64(age) : -1,
 		.lost = kb_attr_u64(msg->attrs[KBROKER_A_HANDLE_LOST]),
@@ -406,15 +406,18 @@ static void merge_processes(struct kb_snap *snap)
 			continue;
 		}
 		last->direction |= list[i].direction;
-		if (!last->follows)
+		if (!last->follows) {
+			last->records = list[i].records;
 			last->lag_ms = list[i].lag_ms;
-		else if (list[i].follows)
+		} else if (list[i].follows) {
+			last->records = MIN(last->records, list[i].records) < 0 ? -1 :
+					last->records + list[i].records;
 			last->lag_ms = MIN(last->lag_ms, list[i].lag_ms) < 0 ? -1 :
 				       MAX(last->lag_ms, list[i].lag_ms);
+		}
 		last->follows |= list[i].follows;
 		last->count++;
 		last->position += list[i].position;
-		last->records += list[i].records;
 		last->bytes += list[i].bytes;
 		last->lost += list[i].lost;
 		free_process(&list[i]);

@@ -163,7 +163,7 @@ struct kb_snap_topic {
  * @direction: enum kbroker_direction, as bits
  * @count: partitions
  * @position: sum of the positions of a reader
- * @records: records behind
+ * @records: records behind; -1 unknown, without an in-sync replica here
  * @bytes: bytes behind
  * @lag_ms: age of the oldest record that it has not read; -1 unknown
  * @lost: records that retention deleted before they were read

@@ -196,7 +196,7 @@ static void process_row(struct kb_table *tab, const struct kb_snap *now, size_t 
 	kb_table_cell(tab, "%s", process->topic);
 	kb_table_cell(tab, "%s%s%s", reads ? "read" : "", reads && writes ? "+" : "", writes ? "write" : "");
 	rate_cell(tab, process->rate);
-	if (process->follows)
+	if (process->records >= 0)
 		kb_table_cell(tab, "%" PRId64, process->records);
 	else
 		kb_table_cell(tab, "-");
