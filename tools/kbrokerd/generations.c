@@ -324,9 +324,10 @@ int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kerne
 	kernel->outdated = logs_are_old(gens);
 	gens->behind |= kernel->outdated;
 	kernel->restored = gens->behind;
-	if (kernel->outdated && !gens->announced)
-		kbd_log("the broker's directory %s an old copy, so its replicas must catch up %s",
-			gens->assumed_old ? "may be" : "is", "before they can lead");
+	if (kernel->outdated && !gens->announced && gens->assumed_old)
+		kbd_log("the broker's directory may be an old copy, so its replicas must catch up");
+	else if (kernel->outdated && !gens->announced)
+		kbd_log("the broker's directory is an old copy, so its replicas must catch up before they can lead");
 	gens->announced = kernel->outdated;
 	return 0;
 }
