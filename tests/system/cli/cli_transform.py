@@ -90,6 +90,15 @@ def expires(name):
     transform.communicate(timeout=60)
 
 
+def falters(name):
+    """The command stops early once, in a run without the sentinel."""
+    outputs(name)
+    put(name, *numbered(8))
+    script = f"if mkdir {DIR}/faltered 2>/dev/null; then sed -n 1,3p; else cat; fi"
+    ends("a command that has stopped early in one run only", drain(name, "", script), 0)
+    equal("loses no record", values("falters.out"), numbered(8))
+
+
 def slow_reads(name):
     if not shutil.which("strace"):
         skip("a batch ends in time", "strace is not installed")
@@ -222,5 +231,5 @@ def refusals(name):
           [["refusals.out"], ["refusals.dead"], [":command"]])
 
 
-run_parts(lines, large, batches, expires, slow_reads, floods, withheld, records, partitions, grows,
-          keys, grep, refusals)
+run_parts(lines, large, batches, expires, falters, slow_reads, floods, withheld, records,
+          partitions, grows, keys, grep, refusals)

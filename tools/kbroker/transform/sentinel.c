@@ -51,11 +51,17 @@ static bool ends_with(const char *text, size_t end, const char *tail, size_t len
 	       (end == len || text[end - len - 1] == '\n');
 }
 
-/* Lengths alone do not tell, because the output for a record may vary. */
-static bool has_more(const struct kb_spool *with, const struct kb_spool *without)
+/*
+ * Whether the runs @with and @without the sentinel, whose output has up to @lines lines, have both
+ * reached their end. Lengths alone do not tell, because the output for a record may vary.
+ */
+static bool are_complete(const struct kb_spool *with, const struct kb_spool *without, size_t lines)
 {
-	return count_lines(with) > count_lines(without) ||
-	       (with->len > without->len && !memcmp(with->bytes, without->bytes, without->len));
+	size_t more = count_lines(with), fewer = count_lines(without);
+
+	if (more > fewer)
+		return more - fewer <= lines;
+	return with->len > without->len && !memcmp(with->bytes, without->bytes, without->len);
 }
 
 /*
@@ -217,7 +223,8 @@ static bool run_without_sentinel(struct check *check)
 	if (!run(check, check->text, bytes_of(&check->sentinel->input)))
 		return false;
 	swap(check);
-	return has_more(&check->kept, &check->runner->output) || stopped_early(check);
+	return are_complete(&check->kept, &check->runner->output, 2 * check->sentinel->lines) ||
+	       stopped_early(check);
 }
 
 static bool run_with_sentinel(struct check *check)
@@ -234,15 +241,23 @@ static bool run_with_sentinel(struct check *check)
 		return true;
 	}
 	return run(check, check->text, nothing) &&
-	       (has_more(&check->kept, &check->runner->output) || stopped_early(check));
+	       (are_complete(&check->kept, &check->runner->output,
+			     count_lines(&check->sentinel->output)) || stopped_early(check));
 }
 
-/* Whether the command ends at the only record, although it continues after the sentinel */
+/* The only record had no output. Returns whether that is because the command has stopped early. */
 static bool ends_at_record(struct check *check)
 {
-	if (run(check, check->text, bytes_of(&check->sentinel->input)) ?
-	    check->runner->output.len : check->fault->kind != KB_FAULT_UNREAD)
-		return false;
+	if (!run(check, check->text, bytes_of(&check->sentinel->input))) {
+		if (check->fault->kind != KB_FAULT_UNREAD)
+			return false;
+	} else if (check->runner->output.len) {
+		size_t lines = count_lines(&check->runner->output);
+
+		/* Lines beyond the sentinel's are the record's. */
+		return lines > 2 * check->sentinel->lines && measure(check) &&
+		       lines > count_lines(&check->sentinel->output);
+	}
 	return measure(check) && count_lines(&check->sentinel->output) > check->sentinel->lines;
 }
 
