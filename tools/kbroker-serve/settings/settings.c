@@ -25,7 +25,8 @@
 #define ONLY_CLUSTERS	"only a node of --cluster has a rack"
 /* The defaults of these configs could lose records that the user wants to keep. */
 #define KEEP_RECORDS	"*retention* log.cleanup.policy log.cleaner.enable *.compaction.lag.ms " \
-			"min.insync.replicas remote.*"
+			"min.insync.replicas remote.* " \
+			"unclean.leader.election.enable log.flush.policy"
 #define RETENTIONS	"*retention.ms *retention.minutes *retention.hours *retention.bytes"
 #define APACHES_FILE	"/mnt/shared/config/server.properties"
 

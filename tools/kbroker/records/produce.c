@@ -32,6 +32,10 @@ static bool needs_copies(struct produce *p, const struct kbroker_message *m)
 		policy = kb_produce_config(p, "cleanup.policy");
 		deletions->has_begun = true;
 		deletions->is_compacted = !policy || strstr(policy, "compact");
+		if (!policy)
+			kb_warn_hint("with --partitioner murmur2, it is sent to one",
+				     "cannot read cleanup.policy, so a key without a value %s",
+				     "may be sent to several partitions");
 		deletions->is_restamped = kb_produce_config_has(p, "message.timestamp.type", "Log");
 		free(policy);
 	}
