@@ -210,13 +210,6 @@ struct kbr_log_border {
 	u32 pos;
 };
 
-/* The timestamp that kbr_log_start_time() has read for the log start @start; 0 if none */
-struct kbr_log_first {
-	s64 start;
-	s64 timestamp;
-	u32 generation;
-};
-
 /**
  * struct kbr_log - the log of one partition: its segments, offsets and sync state
  *
@@ -258,7 +251,6 @@ struct kbr_log_first {
  *	(written under @lock)
  * @borders_at: index of the next entry to write in @borders (@tail)
  * @borders: ends of the last appends, all in segment @tail_base (@tail)
- * @first: the time of the first batch, for monitoring (@tail)
  * @tail_base: base offset of the active segment (@tail)
  * @synced_base: segment of @synced_pos, S64_MIN unknown (@tail)
  * @synced_pos: file position of @synced (@tail)
@@ -320,7 +312,6 @@ struct kbr_log {
 	u32 borders_at;
 	u32 synced_pos;
 	struct kbr_log_border borders[KBR_LOG_BORDERS];
-	struct kbr_log_first first;
 	s64 tail_base;
 	s64 synced_base;
 	s64 noted_base;

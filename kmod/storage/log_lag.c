@@ -118,32 +118,35 @@ s64 kbr_log_start_time(struct kbr_log *log, bool may_read)
 	/* Read the generation first, as in kbr_log_try_map(). */
 	u32 generation = smp_load_acquire(&log->generation);
 	s64 start = kbr_log_start(log), end = kbr_log_end(log), timestamp, next;
-	struct kbr_log_first first;
+	/* Both only rise while the start stays in a segment. */
+	u32 version = start + generation;
 	struct kbr_segment *seg;
 	unsigned int seq;
 	bool exact;
 
-	do {
-		seq = read_seqbegin(&log->tail);
-		first = log->first;
-	} while (read_seqretry(&log->tail, seq));
-	if (first.timestamp && first.start == start && first.generation == generation)
-		return first.timestamp;
 	seg = start < end ? kbr_log_segment_get(log, start, &next) : NULL;
 	if (!seg)
 		return -1;
+	do {
+		seq = read_seqbegin(&log->tail);
+		timestamp = seg->start_version == version ? seg->start_timestamp : 0;
+	} while (read_seqretry(&log->tail, seq));
+	if (timestamp)
+		goto out;
 	timestamp = READ_ONCE(seg->first_timestamp);
 	exact = timestamp >= 0 && seg->base == start;
 	if (!exact)
 		timestamp = max(READ_ONCE(seg->max_timestamp), -1LL);
-	kbr_segment_put(seg);
 	if (!may_read || (exact && !READ_ONCE(log->transactional)))
-		return timestamp;
+		goto out;
 	kbr_log_next_readable(log, start, end, &timestamp);
 	if (timestamp > 0) {
 		write_seqlock(&log->tail);
-		log->first = (struct kbr_log_first) { start, timestamp, generation };
+		seg->start_version = version;
+		seg->start_timestamp = timestamp;
 		write_sequnlock(&log->tail);
 	}
+out:
+	kbr_segment_put(seg);
 	return timestamp;
 }

@@ -49,6 +49,8 @@
  * @time_count: entries in .timeindex, under the same rules as @index_count
  * @indexed_pos: position of the last offset index entry (log->lock)
  * @jitter_ms: subtracted from segment.ms for this segment (constant)
+ * @start_version: the sum of the log's start and generation for @start_timestamp (kbr_log.tail)
+ * @start_timestamp: the time that kbr_log_start_time() has read, or 0 (kbr_log.tail)
  * @time_last: timestamp of the last time index entry (log->lock)
  * @first_timestamp: max timestamp of the first batch, or KBR_TIME_UNKNOWN (log->lock)
  * @max_timestamp: largest timestamp, -1 none, KBR_TIME_UNKNOWN not loaded (READ_ONCE; written under
@@ -86,6 +88,8 @@ struct kbr_segment {
 	u32 time_count;
 	u32 indexed_pos;
 	u32 jitter_ms;
+	u32 start_version;
+	s64 start_timestamp;
 	s64 time_last;
 	s64 first_timestamp;
 	s64 max_timestamp;
