@@ -1010,8 +1010,8 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 
 	rcu_read_lock();
 	cursors = rcu_dereference(open->reader.cursors);
-	/* This is only a hint: read() checks again under the lock. */
 	ready = !cursors || kbr_devgroup_ready(member) ||
+		/* This is only a hint: read() checks again under the lock. */
 		data_race(open->reader.orphan | open->reader.overtaken);
 	for (index = 0; !ready && index < cursors->count; index++) {
 		sp = cursors->parts[index];

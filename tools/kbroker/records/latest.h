@@ -24,7 +24,6 @@ struct kb_latest {
 int kb_latest_init(struct kb_latest *latest);
 void kb_latest_release(struct kb_latest *latest);
 
-
 /**
  * kb_latest_put() - replace the record of a key by a copy of a later one
  * @latest: the records so far

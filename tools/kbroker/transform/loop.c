@@ -125,9 +125,9 @@ static void stop_at_loss(struct transform *t)
 	kbl_member_keep_loss(t->circuit->member);
 	kb_circuit_close(t->circuit);
 	partitions = kb_overtaken_partitions(options);
-	hint = kb_asprintf("to continue without them, run "
-			   "'kbroker group reset-offsets %s --topic %s:%s --to-earliest'%s",
-			   options->group, options->input, partitions ?: "PARTITIONS",
+	hint = kb_asprintf("%s 'kbroker group reset-offsets %s --topic %s:%s --to-earliest'%s",
+			   "to continue without them, run", options->group, options->input,
+			   partitions ?: "PARTITIONS",
 			   options->hold ? "" : "; --hold makes retention wait for the group");
 	finish(t, kb_fail(ENODATA, hint,
 			  "retention has deleted records of topic %s before group %s read them",
