@@ -68,8 +68,11 @@ s64 kbr_partition_oldest_ms(struct kbr_partition *part, bool may_read)
 	int idx = srcu_read_lock(&broker->io);
 	s64 timestamp = -1;
 
-	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
+	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part)) {
+		/* The findings about holds need the exact time. */
+		may_read |= READ_ONCE(part->log.config->hold);
 		timestamp = kbr_log_time_bound(&part->log, kbr_log_floor(&part->log), may_read);
+	}
 	srcu_read_unlock(&broker->io, idx);
 	return timestamp;
 }
