@@ -32,7 +32,7 @@ module_param_cb(writers_wait, &kbr_writers_wait_ops, &kbr_writers_wait, 0644);
 MODULE_PARM_DESC(writers_wait,
 		 "whether writers with open devices wait for a stopped broker to restart; N ends such waits, so that the module can be unloaded");
 
-/** kbr_open_successor() - get the topic in which @open goes on; returns as kbr_topic_successor() */
+/** kbr_open_successor() - get @open's next topic; returns as kbr_topic_successor() */
 struct kbr_topic *kbr_open_successor(const struct kbr_open *open)
 {
 	const struct kbr_topic *old = kbr_open_topic(open);

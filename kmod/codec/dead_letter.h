@@ -25,7 +25,7 @@
  * @deliveries: how often it was delivered
  * @rejected: true if a worker rejected the job, false if the job reached the delivery limit
  * @damaged: no replica can read the job's record
- * @failed_ms: when the job failed for good
+ * @failed_ms: the time of the job's last failure
  * @reason: the worker's own words, which may be empty
  */
 struct kbr_dead_letter {

@@ -82,7 +82,7 @@ static void kbr_id_test_wrap(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* A stored count of ids outlasts a change of the broker, a metadata rewrite and a crash. */
+/* A stored count of ids survives a change of the broker, a metadata rewrite and a crash. */
 static void kbr_id_test_reserved(struct kunit *test)
 {
 	struct kbr_broker_change change = { .owner = { .set_mode = true, .mode = 0600 } };

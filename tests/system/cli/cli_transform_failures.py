@@ -148,7 +148,7 @@ def messages(name):
     ends("a message with status 0 stops it at the record",
          drain(name, "DEAD --success 1", "grep ERROR"), 65, "messages/0/1", "standard error",
          "binary file matches")
-    ends("a command that always logs is told its option", drain(name, "DEAD", "cat; echo hi >&2"),
+    ends("a logging command stops with a hint", drain(name, "DEAD", "cat; echo hi >&2"),
          1, "every record", "--allow-stderr")
     equal("neither passes the record", values("messages.out"), sent[:1])
     ends("a message that does not repeat stops it too",

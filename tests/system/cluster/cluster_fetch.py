@@ -80,7 +80,7 @@ def main(one, two, three):
     say(comes_true(lambda: not one.connected(three)), "with another secret there is no connection")
     say(comes_true(lambda: be(one.peer(three).get(K["KBROKER_A_PEER_ERROR"], b"\0")) != 0), "and the peer's error is told")
     before = len(one.log())
-    equal("those that are left go on", three.produce(["d"], "--acks", "0")[0], 0)
+    equal("the remaining brokers continue", three.produce(["d"], "--acks", "0")[0], 0)
     equal("it gets nothing", len(one.log()), before)
     one.secret(secret)
     say(comes_true(lambda: one.connected(three)) and same(three, one), "with the right one it catches up")

@@ -74,7 +74,7 @@ def main(nodes):
     equal("it still resets to the leader's ends", reset(one, "new", "--to-latest", "-n"), [3, 2])
     equal("and to an offset that it lacks", reset(one, "new", "--to-offset", "2", "-n"), [2, 2])
     for name, reader in blocked.items():
-        equal(f"a blocked reader of {name} goes on", reader.communicate()[0], b"last\n")
+        equal(f"a blocked reader of {name} continues", reader.communicate()[0], b"last\n")
     for reader in readers:
         equal(f"so does a {reader.kind}", [reader.take(20000) for _ in range(4)].count(b"last"), 2)
         reader.call("close")

@@ -90,7 +90,7 @@ def forwarded(one, two):
         writer = Thread(os.write, plain, b"unfinished")
         writer.sleeps()
         topic.lead((one, two), 1)
-        equal("C3a: an unfinished line outlasts an election", (writer.result(), os.close(plain)),
+        equal("C3a: an unfinished line survives an election", (writer.result(), os.close(plain)),
               (10, None))
 
 
