@@ -144,9 +144,14 @@ u32 kbr_cluster_level(const struct kbr_broker *broker)
 	return cluster ? READ_ONCE(cluster->level) : 0;
 }
 
+bool kbr_cluster_has_level(const struct kbr_broker *broker, u32 level)
+{
+	return !kbr_cluster_is_member(broker) || level <= kbr_cluster_level(broker);
+}
+
 int kbr_cluster_check_level(const struct kbr_broker *broker, u32 level, struct kbr_refusal *why)
 {
-	if (!kbr_cluster_is_member(broker) || level <= kbr_cluster_level(broker))
+	if (kbr_cluster_has_level(broker, level))
 		return 0;
 	return kbr_cluster_check_informed(broker, why) ?:
 	       kbr_refuse(why, -EOPNOTSUPP, 0, "a config needs cluster level %u: %s", level,

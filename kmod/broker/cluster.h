@@ -30,7 +30,7 @@
 
 /* The cluster levels (feature versions that all nodes agree on) at which the module runs */
 #define KBR_CLUSTER_LEVEL_MIN	10
-#define KBR_CLUSTER_LEVEL	10
+#define KBR_CLUSTER_LEVEL	11
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */
@@ -230,6 +230,8 @@ bool kbr_cluster_rights_are_late(const struct kbr_broker *broker);
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker);
 /** kbr_cluster_level() - return the agreed level; 0 if @broker is standalone or was not told yet */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
+/** kbr_cluster_has_level() - is @broker standalone, or does it know its cluster to have @level? */
+bool kbr_cluster_has_level(const struct kbr_broker *broker, u32 level);
 /**
  * kbr_cluster_check_level() - may @broker use a config that needs the cluster level @level?
  *

@@ -24,9 +24,9 @@
 
 #define KBD_VERSION	1
 /* The highest cluster level (feature version, see state.h) that this version supports; new clusters begin with it */
-#define KBD_LEVEL	10
+#define KBD_LEVEL	11
 /* The highest cluster level that requires a new feature of the kernel module */
-#define KBD_MODULE_LEVEL 10
+#define KBD_MODULE_LEVEL 11
 /* The lowest level at which a cluster runs. A stored one is raised to it (kbrokerd/level.h). */
 #define KBD_LEVEL_MIN	10
 #define KBD_HEADER_SIZE	4
