@@ -759,7 +759,13 @@ static void test_agreed_level(void)
 	node.kernel.incarnation[0]++;
 	pass(5000);
 	expect_eq(node.level, KBD_LEVEL_MIN);
-	node.kernel.level = KBD_LEVEL_MIN - 1;
+	/* A running kernel learns of a raise, and the previous release's module is then too old. */
+	kbd_begin(&buf, KBD_UPGRADE);
+	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
+	say(&buf);
+	pass(500);
+	expect_eq(node.level, KBD_LEVEL);
+	node.kernel.level = KBD_MODULE_LEVEL - 1;
 	node.kernel.incarnation[0]++;
 	node.told = 0;
 	pass(20000);

@@ -11,8 +11,9 @@ import os
 import signal
 
 import cluster_nodes
-from tap import say
-from versions import PEERS, built
+from content import level
+from tap import equal, say
+from versions import PEERS, built, highest_level, lowest_level
 from waits import comes_true
 
 PARTITIONS = 3
@@ -47,6 +48,10 @@ def main(nodes):
     say(all(producer.writes() for producer in producers), "all producers write")
     for node in nodes:
         replace_daemon(node, nodes, producers)
+    equal("the cluster keeps its level", level(nodes[0]), lowest_level())
+    cluster_nodes.upgrade(nodes)
+    equal("until it is raised", level(nodes[0]), highest_level())
+    say(all(producer.writes() for producer in producers), "all producers go on")
     say(all([producer.stop() for producer in producers]), "all producers end")
     for node in nodes:
         say(all(cluster_nodes.check_readback(node, producer) for producer in producers), f"node {node.id} has all that was acknowledged")

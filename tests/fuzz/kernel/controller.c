@@ -16,7 +16,7 @@
 #define REQUESTS_MAX	8
 #define ENTRIES_MAX	32
 #define TEXT_MAX	1500
-#define LEVEL		10
+#define LEVEL		11
 
 struct partition {
 	int leader, leader_epoch, epoch;

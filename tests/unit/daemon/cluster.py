@@ -28,6 +28,8 @@ PROGRAM, TOP, *FOREIGN = sys.argv[1:]
 CLUSTER, OTHER = "AAECAwQFBgcICQoLDA0ODw", "BBECAwQFBgcICQoLDA0ODw"
 SECRET, WRONG = "5a" * 32, "a5" * 32
 DEADLINE = 60
+LEVEL = 11
+RAISED = f"the cluster is now at level {LEVEL}"
 BASE = random.randrange(20000, 30000, 10)
 KIND_STATUS, KIND_ANSWER, KIND_JOIN, KIND_LEAVE, KIND_UPGRADE = 9, 10, 12, 13, 14
 A_CLUSTER, A_EPOCH, A_ERROR, A_DAEMON = 64, 74, 76, 78
@@ -148,7 +150,7 @@ def wake_ups(daemon):
     return (sleeps() - before) / (time.monotonic() - begin)
 
 
-def join_request(number, address, level=10):
+def join_request(number, address, level=LEVEL):
     daemon = attr(1, struct.pack(">I", number)) + attr(2, address.encode() + b"\0")
     uuid = bytes(range(16))
     return message(KIND_JOIN, attr(A_CLUSTER, attr(4, uuid)) + attr(A_DAEMON, daemon) +
@@ -253,8 +255,8 @@ def levels():
     two = Daemon(12).write(join=one.address).start()
     say(comes_true(lambda: members(one) == ({11, 12}, 11)) and "level" not in one.log(),
         "a new cluster needs no raise of its level")
-    say(ask_to_join(one, 13, "127.0.0.1:1", 9) == 22, "a daemon of level 9 cannot join")
-    say(two.request(message(KIND_UPGRADE)) == 0 and "the cluster is now at level 10" in one.log(),
+    say(ask_to_join(one, 13, "127.0.0.1:1", LEVEL - 1) == 22, "an older daemon cannot join")
+    say(two.request(message(KIND_UPGRADE)) == 0 and RAISED in one.log(),
         "the request for a raise succeeds")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
@@ -398,7 +400,7 @@ def mixed(number, first, second, name):
         one.request(upgrade)
     two.start()
     say(comes_true(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
-        comes_true(lambda: "the cluster is now at level 10" in two.log()),
+        comes_true(lambda: RAISED in two.log()),
         f"{name}: the other installs its snapshot")
     say(comes_true(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
         f"{name}: the other's requests are committed, or refused with the right errno")

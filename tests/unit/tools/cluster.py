@@ -45,6 +45,7 @@ def constants():
 
 
 K = constants()
+LEVEL = 11
 
 
 # --- messages ------------------------------------------------------------------
@@ -100,7 +101,8 @@ def lost(at, last, isr, elr=()):
 DONE = message(ANSWER, u32(A_ERROR, 0))
 HEALTH = message(K.HEALTH, attr(K.A_THOROUGH, b"\1"))
 STATE = message(
-    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
+    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", LEVEL)),
+    broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
     broker(3, "192.0.2.3", stopping=1),
     nest(A_PARTITION, nest(A_REPLICA, text(REPLICA_TOPIC, "orders"), u32(REPLICA_PARTITION, 4),
                            ids(REPLICA_REPLICAS, 1, 2, 3), ids(REPLICA_ISR, 1, 2)), ids(A_TARGET, 2, 3)),
@@ -198,12 +200,13 @@ def status():
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller\t-\t-",
                  "2\t[2001:db8::2]:9094\tvoter\t-\t-", "3\t192.0.2.3:9094\tobserver\t-\t-",
                  "orders\t4\t2,3\t1,2,3\t1,2",
-                 "cluster level 10"):
+                 f"cluster level {LEVEL}"):
         say(line in lines, f"a line {' '.join(line.split())}", *lines)
     done, _ = exchange("status --json", [STATE, DONE, STATE, DONE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     say([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
-        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 10 and
+        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and
+        state["level"] == LEVEL and
         state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
         "tells the same", done.stdout)
     done, _ = exchange("lost logs", [losses(lost(1, 1, [1], [2]), lost(2, 0, [1]), lost(3, 0, [1, 3]))], ["cluster", "status"],
@@ -326,8 +329,14 @@ def nodes():
 # --- levels --------------------------------------------------------------------
 
 def levels():
-    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)))
+    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", LEVEL)))
     exchange("raise the level", [done], ["cluster", "upgrade"], asked=[message(UPGRADE)])
+    done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)))
+    exchange("a controller of the previous release", [done], ["cluster", "upgrade"], 1,
+             "stays at level 10: its controller has an older version")
+    exchange("the status says how to raise its level", [done, DONE, done, DONE],
+             ["cluster", "status"],
+             says="cluster level 10: when all nodes have this version of kbroker, run")
     done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 9)))
     exchange("a controller that knows only level 9", [done], ["cluster", "upgrade"], 1,
              "stop all nodes")

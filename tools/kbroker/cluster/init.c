@@ -387,6 +387,10 @@ static int make_member(struct kb_setup *setup, bool missing, bool ran)
 
 	if (!setup->member[0])
 		kb_running_get(kb_broker_name(), &running);
+	if (running.found && running.level < KBD_MODULE_LEVEL)
+		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
+			       "the loaded module is too old for a new cluster, which has level %d",
+			       KBD_LEVEL);
 	/* That has a journal of its own. */
 	if (kb_adopt_is_needed(&running)) {
 		kb_unfinished_end(setup->dir);

@@ -13,6 +13,7 @@ static void take_running(const struct kb_nl_msg *msg, void *arg)
 	running->found = true;
 	running->id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	running->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	running->level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
 	running->agreed_level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
 	running->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
 	running->member = cluster && nla_len((struct nlattr *)cluster) == KB_UUID_SIZE;

@@ -17,6 +17,7 @@
  * @cluster: that cluster's UUID
  * @state: enum kbroker_cluster_state
  * @tls: enum kbroker_cluster_tls
+ * @level: the highest cluster level that its module supports
  * @agreed_level: its cluster's feature level, or 0 if it is unknown
  * @uid: its owner
  * @topics: number of its topics
@@ -29,6 +30,7 @@ struct kb_running {
 	unsigned char cluster[KB_UUID_SIZE];
 	uint8_t state;
 	uint8_t tls;
+	uint16_t level;
 	uint16_t agreed_level;
 	uint32_t uid;
 	uint32_t topics;

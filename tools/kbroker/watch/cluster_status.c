@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/json.h"
+#include "cli/served.h"
 #include "cluster/commands.h"
 #include "cluster/health.h"
 #include "cluster/listeners_status.h"
@@ -214,9 +215,14 @@ static const char *level_remedy(const struct kbd_message *msg)
 
 static void print_level(const struct kbd_message *msg)
 {
-	printf("\ncluster level %" PRIu64, (uint64_t)kbd_u64(&msg->attr[KBD_A_EPOCH]));
+	uint64_t level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
+
+	printf("\ncluster level %" PRIu64, level);
 	if (level_remedy(msg))
 		printf(", which is too low for this version: %s", level_remedy(msg));
+	else if (level >= KBD_LEVEL_MIN && level < KBD_LEVEL)
+		printf(": when all nodes have this version of kbroker, run '%s'",
+		       kb_is_served() ? "kbroker-serve cluster upgrade" : "kbroker cluster upgrade");
 	printf("\n");
 }
 

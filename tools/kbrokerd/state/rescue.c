@@ -60,6 +60,7 @@ enum kbd_risk kbd_rescue_risk(const struct kbd_partition *part, const struct kbd
 	return risk;
 }
 
+/* The lost nodes may have raised the level without this one, and a level must never fall. */
 static void raise_level(struct kbd_state *state)
 {
 	struct kbd_buf buf = { 0 };
