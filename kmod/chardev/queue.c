@@ -38,7 +38,7 @@ static int kbr_jobs_answer(struct kbr_open *open, s32 partition, struct kbr_shar
 		      ack->type == KBR_SHARE_REVOKE;
 	bool fails = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_REJECT;
 	struct kbr_worker *worker = &open->queue->worker;
-	bool full = open->queue->explicit && worker->count == worker->room;
+	bool full = open->queue->mode == KBROKER_WORKER_EXPLICIT && worker->count == worker->room;
 	u32 unread = worker->count - worker->read;
 	int err;
 
@@ -218,6 +218,8 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	lines = open->handle.format == KBROKER_FORMAT_LINES;
+	if (open->queue->mode == KBROKER_WORKER_READ_ACCEPTS)
+		kbr_worker_accept(worker);
 	ret = kbr_jobs_finish_answer(open);
 	/* Finish a partly read line even if the queue is gone, or a script would take half a job for a whole one. */
 	if (kbr_queue_gone(worker->queue) && !open->reader.done)
@@ -227,9 +229,7 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 	else if (!ret && limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		ret = -EDQUOT;
 	if (!ret && worker->read == worker->count)
-		ret = kbr_worker_take(worker, lines ? 0 : iov_iter_count(to), !open->queue->explicit);
-	else if (!open->queue->explicit)
-		kbr_worker_accept(worker);
+		ret = kbr_worker_take(worker, lines ? 0 : iov_iter_count(to));
 	if (!ret)
 		ret = lines ? kbr_jobs_copy_line(open, to) : kbr_jobs_copy_records(worker, to);
 	mutex_unlock(&open->reader.lock);
@@ -288,15 +288,17 @@ static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
 	return ret == -ENODATA ? 0 : ret;
 }
 
+/* J6: only an explicit worker waits for room. Any other has to get to the read that fails. */
 static bool kbr_jobs_readable(struct kbr_open *open)
 {
 	struct kbr_worker *worker = &open->queue->worker;
+	bool waits = READ_ONCE(open->queue->mode) == KBROKER_WORKER_EXPLICIT;
 	u32 count = READ_ONCE(worker->count);
 
 	if (READ_ONCE(open->queue->pending))
 		return true;
 	if (READ_ONCE(worker->read) == count &&
-	    ((READ_ONCE(open->queue->explicit) && count == READ_ONCE(worker->room)) || !kbr_worker_ready(worker)))
+	    ((waits && count == READ_ONCE(worker->room)) || !kbr_worker_ready(worker)))
 		return false;
 	return !kbr_open_has_quotas(open) || !kbr_open_poll_quota(open, KBR_QUOTA_FETCH);
 }
@@ -338,11 +340,12 @@ static long kbr_jobs_set_mode(struct kbr_open *open, void __user *arg)
 
 	if (copy_from_user(&mode, arg, sizeof(mode)))
 		return -EFAULT;
-	if (!mode.jobs || mode.jobs > KBROKER_WORKER_JOBS_MAX || (mode.flags & ~KBROKER_WORKER_EXPLICIT))
+	if (!mode.jobs || mode.jobs > KBROKER_WORKER_JOBS_MAX ||
+	    mode.flags > KBROKER_WORKER_READ_ACCEPTS)
 		return -EINVAL;
 	err = kbr_worker_resize(&open->queue->worker, mode.jobs);
-	if (!err)
-		WRITE_ONCE(open->queue->explicit, mode.flags || open->queue->worker.rewinds);
+	if (!err && !open->queue->worker.rewinds)
+		WRITE_ONCE(open->queue->mode, mode.flags);
 	return err;
 }
 
@@ -431,7 +434,7 @@ static long kbr_jobs_ioctl_locked(struct file *file, unsigned int cmd, void __us
 	case KBROKER_IOC_ANSWER:
 		return kbr_jobs_ack(open, arg, sizeof(struct kbroker_answer));
 	case KBROKER_IOC_COMMIT:
-		if (!open->queue->explicit)
+		if (open->queue->mode != KBROKER_WORKER_EXPLICIT)
 			kbr_worker_accept(worker);
 		return kbr_jobs_finish_answer(open) ?: kbr_worker_sync(worker);
 	default:

@@ -28,7 +28,7 @@ struct kbr_open_queue *kbr_jobs_create(struct kbr_open *open, struct kbr_topic *
 		kfree(queue);
 		return ERR_PTR(err == -ENODEV ? -ENXIO : err);
 	}
-	queue->explicit = words;
+	queue->mode = words ? KBROKER_WORKER_EXPLICIT : 0;
 	queue->worker.rewinds = words;
 	return queue;
 }
@@ -83,11 +83,11 @@ void kbr_jobs_move(struct kbr_open *open)
 
 	kbr_worker_succeed(&queue->worker, &old->worker, open->reader.done);
 	swap(queue->node, old->node);
-	queue->explicit = old->explicit;
+	queue->mode = old->mode;
 	queue->pending = old->pending;
 	memcpy(queue->answer, old->answer, old->pending);
 	WRITE_ONCE(open->queue, queue);
 	open->reopen.queue = old;
-	if (open->reopen.read && !queue->explicit)
+	if (open->reopen.read && queue->mode == KBROKER_WORKER_READ_ACCEPTS)
 		kbr_worker_accept(&queue->worker);
 }

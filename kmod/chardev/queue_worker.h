@@ -13,14 +13,14 @@
  * struct kbr_open_queue - the part of an open that is a worker
  * @worker: the worker's state in the queue (reader lock)
  * @node: the queue's node, a reference
- * @explicit: KBROKER_WORKER_EXPLICIT (reader lock; READ_ONCE)
+ * @mode: 0, KBROKER_WORKER_EXPLICIT or KBROKER_WORKER_READ_ACCEPTS (reader lock; READ_ONCE)
  * @pending: bytes of an unfinished answer in @answer (reader lock; READ_ONCE)
  * @answer: the text of an answer and a NUL; only an open for writing has room for it (reader lock)
  */
 struct kbr_open_queue {
 	struct kbr_worker worker;
 	struct kbr_devnode_group *node;
-	bool explicit;
+	u32 mode;
 	u32 pending;
 	char answer[];
 };

@@ -465,16 +465,20 @@ static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
 	}
 }
 
-static void kbr_worker_accept_locked(struct kbr_worker *worker)
+void kbr_worker_accept(struct kbr_worker *worker)
 {
 	struct kbr_share_ack ack = { .type = KBR_SHARE_ACCEPT };
 	const struct kbr_worker_job *job;
 	u32 i, n;
 
-	/* Accept runs of consecutive offsets. All these jobs come from one kbr_worker_take(), so from one partition. */
+	if (!worker->read)
+		return;
+	kbr_queue_lock(worker->queue);
 	for (i = 0; i < worker->read; i += n) {
 		job = &worker->held[i];
+		/* Consecutive offsets from one partition and holder are accepted as a range. */
 		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset &&
+		     job[n].partition == job->partition && job[n].leader == job->leader &&
 		     job[n].holder == job->holder; n++)
 			;
 		ack.first = job->offset;
@@ -488,14 +492,6 @@ static void kbr_worker_accept_locked(struct kbr_worker *worker)
 	}
 	if (i)
 		kbr_worker_forget(worker, 0, i);
-}
-
-void kbr_worker_accept(struct kbr_worker *worker)
-{
-	if (!worker->read)
-		return;
-	kbr_queue_lock(worker->queue);
-	kbr_worker_accept_locked(worker);
 	kbr_queue_unlock(worker->queue);
 }
 
@@ -724,14 +720,14 @@ static int kbr_worker_take_locked(struct kbr_worker *worker, const struct kbr_sh
 	return ret ?: -EAGAIN;
 }
 
-int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
+int kbr_worker_take(struct kbr_worker *worker, size_t bytes)
 {
-	u32 room = worker->room - (accept ? 0 : worker->count);
+	u32 room = worker->room - worker->count;
 	const struct kbr_share_take take = {
 		.jobs_max = bytes ? room : 1,
 		.bytes_max = min_t(size_t, bytes, KBR_WORKER_BYTES_MAX),
 		.lock_ms = worker->lock_ms,
-		.company = worker->alone && !accept ? KBR_TAKE_SINGLE :
+		.company = worker->alone ? KBR_TAKE_SINGLE :
 			   room < worker->room ? KBR_TAKE_BUSY :
 			   room > 1 ? KBR_TAKE_IDLE : KBR_TAKE_SINGLE,
 	};
@@ -739,13 +735,11 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 
 	if (!room)
 		return -ENOBUFS;
-	if (kbr_worker_alone(worker) && !accept)
+	if (kbr_worker_alone(worker))
 		return -EAGAIN;
 	for (;; cond_resched()) {
 		worker->buf.len = 0;
 		kbr_queue_lock(worker->queue);
-		if (accept)
-			kbr_worker_accept_locked(worker);
 		ret = kbr_queue_gone(worker->queue) ? -ENODEV : kbr_worker_take_locked(worker, &take);
 		kbr_queue_unlock(worker->queue);
 		if (ret != -EAGAIN)

@@ -112,11 +112,10 @@ void kbr_worker_pass(struct kbr_worker *worker);
 /**
  * kbr_worker_take() - acquire more jobs; all earlier jobs must have been read
  * @bytes: space for the jobs in the record format; 0 to take a single job
- * @accept: accept the earlier jobs first, which saves taking the queue's lock twice
  *
  * Return: 0 with @worker->next set; -EAGAIN if no job is available; -ENOBUFS; -ENODEV; -ENOMEM; -ERESTARTSYS.
  */
-int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept);
+int kbr_worker_take(struct kbr_worker *worker, size_t bytes);
 /** kbr_worker_advance() - mark @worker->next as read, and move on to the following job */
 void kbr_worker_advance(struct kbr_worker *worker);
 /** kbr_worker_accept() - accept the jobs that were read; kbr_worker_sync() reports a failure */

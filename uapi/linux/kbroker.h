@@ -314,16 +314,16 @@ struct kbroker_txn {
 	__u32 flags;
 };
 
-#define KBROKER_WORKER_EXPLICIT		(1u << 0)
+#define KBROKER_WORKER_EXPLICIT		(1u << 0)	/* not even fsync() accepts a job */
+#define KBROKER_WORKER_READ_ACCEPTS	(1u << 1)	/* read() accepts the earlier jobs */
 #define KBROKER_WORKER_JOBS_MAX		1024
 /* In the buffer of one read(), each job begins at a multiple of this many bytes. */
 #define KBROKER_JOB_ALIGN		8
 
 /**
  * struct kbroker_worker_mode - KBROKER_IOC_SET_WORKER: how a worker of a queue takes its jobs
- * @jobs: the maximum number of jobs that the worker holds,
- *	from 1 (the default) to KBROKER_WORKER_JOBS_MAX
- * @flags: KBROKER_WORKER_EXPLICIT: only KBROKER_IOC_ACK accepts a job
+ * @jobs: the maximum number of jobs that it holds, from 1 (the default) to KBROKER_WORKER_JOBS_MAX
+ * @flags: 0, KBROKER_WORKER_EXPLICIT or KBROKER_WORKER_READ_ACCEPTS
  */
 struct kbroker_worker_mode {
 	__u32 jobs;

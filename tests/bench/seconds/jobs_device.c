@@ -32,7 +32,7 @@ struct crew {
 static int open_queue(const struct kb_load *load)
 {
 	char *path = kb_asprintf("/dev/kbroker/%s/+%s", load->topic, load->topic);
-	struct kbroker_worker_mode mode = { .jobs = load->batch_records };
+	struct kbroker_worker_mode mode = { load->batch_records, KBROKER_WORKER_READ_ACCEPTS };
 	uint32_t format = KBROKER_FORMAT_RECORD;
 	int fd = open(path, O_RDONLY);
 

@@ -216,7 +216,8 @@ static long perform(struct thread *t, enum call call)
 	case TXN_JOIN:
 		return IOCTL(TXN_JOIN, __s32, dice(t, 3) ? txn : -1);
 	case SET_WORKER:
-		return IOCTL(SET_WORKER, struct kbroker_worker_mode, .jobs = 1 << dice(t, 11), .flags = dice(t, 2));
+		return IOCTL(SET_WORKER, struct kbroker_worker_mode, .jobs = 1 << dice(t, 11),
+			     .flags = dice(t, 3));
 	case ACK:
 		return acknowledge(t, partition);
 	case REOPEN:

@@ -48,6 +48,7 @@ static const struct {
 	  "t/0 t/1 t/all u/0 u/all t/@g t/@h u/@g n/0 n/all n/@g t/7 __consumer_offsets/0 t t/@x*260 " QUEUES },
 	{ "TXN_REWIND:@(partition|offset)", NULL, "-1 0 1 2 3 % 300 9223372036854775807" },
 	{ "SET_WORKER:jobs", NULL, "1 2 100 1024 1025" },
+	{ "SET_WORKER:flags", NULL, "0 1 2 3" },
 	{ "@(ACK|ANSWER):type", NULL, "1 2 3 4 5 6 7 8 9 10" },
 	{ "@(ACK|ANSWER):@(partition|offset)", NULL, "-1 0 1 2 % 127 128 300" },
 	{ "@(ACK|ANSWER):delay_ms", NULL, TIMES " 604800000" },

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the tests of open devices whose broker restarts: S1 to S10 of the ABI text."""
+import fcntl
 import os
 import select
+import struct
 
 from device_lib import Thread, drain, info
+from queue_lib import READ_ACCEPTS, SET_WORKER
 from waits import wait_for
 
 NONBLOCK = os.O_RDONLY | os.O_NONBLOCK
@@ -46,6 +49,8 @@ class Follower:
 
     def __init__(self, fd, trigger=None):
         self.fd, self.data = fd, b""
+        if "/+" in os.readlink(f"/proc/self/fd/{fd}"):
+            fcntl.ioctl(fd, SET_WORKER, struct.pack("=II", 1, READ_ACCEPTS))
         os.set_blocking(fd, trigger is None)
         self.thread = Thread(self.block) if trigger is None else Thread(self.poll, trigger)
 

@@ -15,7 +15,7 @@ from tap import say
 from waits import comes_true, wait_for
 
 SET_WORKER, ACK = ioc(1, 19, 8), ioc(1, 20, 24)
-EXPLICIT = 1
+EXPLICIT, READ_ACCEPTS = 1, 2
 ACCEPT, RELEASE, REJECT, RENEW, RETURN, REDRIVE = range(1, 7)
 HOUR_MS = 3600 * 1000
 NO_PAUSE = "share.retry.backoff.ms=0"
@@ -40,9 +40,12 @@ def parse_jobs(data):
 
 
 class Worker:
-    """An open with O_NONBLOCK. The methods that wait use poll(), and give up with TimeoutError."""
+    """An open with O_NONBLOCK. The methods that wait use poll(), and give up with TimeoutError.
 
-    def __init__(self, name, group, jobs=1, flags=0, form=RECORD, dev=DEV):
+    Unless @flags is given, it asks that reads accept. With one job and 0, it is a plain open.
+    """
+
+    def __init__(self, name, group, jobs=1, flags=READ_ACCEPTS, form=RECORD, dev=DEV):
         self.fd = -1
         self.fd = open_(f"{dev}/{name}/+{group}", os.O_RDONLY | os.O_NONBLOCK, form)
         if (jobs, flags) != (1, 0):

@@ -23,13 +23,16 @@ OFFSETS = "__consumer_offsets"
 
 
 class Reader(threading.Thread):
-    """cat of the group's device at a node: the numbers that it was given"""
+    """cat of a group's device at a node, or a loop on a queue's: the numbers that it was given"""
+
+    LOOP = 'while read -r job <&3; do echo "$job"; echo accept >&3; done 3<>"$0"'
 
     def __init__(self, node, path="t/@g"):
         super().__init__(daemon=True)
         self.node, self.values = node, []
-        self.process = subprocess.Popen(("cat", f"/dev/{node.name}/{path}"), stdout=subprocess.PIPE,
-                                        stderr=subprocess.DEVNULL)
+        command = ("sh", "-c", self.LOOP) if "/+" in path else ("cat",)
+        self.process = subprocess.Popen((*command, f"/dev/{node.name}/{path}"),
+                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.start()
 
     def run(self):

@@ -243,6 +243,9 @@ def workers(name):
     restart()
     resumed(idle.fd, half)
     equal("S8 half a job is finished", os.read(half, 99), b"b4\n")
+    with pause():
+        read = waiting(os.read, half, 99)
+    equal("J6 a read that meets the pause accepts nothing", read.result(), "ENOBUFS")
     say(take.is_alive(), "S8 no other worker gets these jobs, or the next one of their keys")
     ahead.ack(ACCEPT, jobs[0])
     equal("S8 until the answer", brief(take.result()), (b"job5", 1))
@@ -328,6 +331,7 @@ def late(name):
         equal("S4 and see an error", {events(fd) for fd in fds}, {select.POLLIN | select.POLLERR})
     os.write(writer, b"late\n")
     equal("S4 a later start still counts", [os.read(fd, 9) for fd in fds], [b"late\n"] * 3)
+    os.fsync(fds[-1])
     calls = [waiting(os.read, fd, 9) for fd in fds]
     with pause():
         kbroker("broker", "stop")

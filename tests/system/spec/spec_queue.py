@@ -21,8 +21,9 @@ import device_lib
 from clock_lib import at_most
 from device_lib import (BATCH, DEV, LINES, RECORD, RECORD_STRUCT, Thread, commit, fails, info,
                         kbroker, next_, open_, opens_as, record, set_format, set_max_poll)
-from queue_lib import (ACCEPT, ACK, EXPLICIT, HOUR_MS, NO_PAUSE, REJECT, RELEASE, RENEW, RETURN, SET_WORKER, Worker,
-                       brief, configure, numbered, outcome, put, remaining, run_parts, values_of)
+from queue_lib import (ACCEPT, ACK, EXPLICIT, HOUR_MS, NO_PAUSE, READ_ACCEPTS, REJECT, RELEASE,
+                       RENEW, RETURN, SET_WORKER, Worker, brief, configure, numbered, outcome, put,
+                       remaining, run_parts, values_of)
 from tap import equal, say
 from waits import comes_true
 
@@ -137,16 +138,21 @@ def formats(q):
 
 
 def accepting(q):
-    for name, size, then, accepted in (("the next read()", 9, Worker.idle, True), ("fsync()", 9, Worker.sync, True),
-                                       ("COMMIT", 9, lambda w: commit(w.fd), True), ("poll()", 9, Worker.events, False),
-                                       ("fsync() before the newline", 3, Worker.sync, False),
-                                       ("the read() of its last piece", 3, Worker.read, False)):
-        put(q, b"job")
-        with Worker(q, q, form=LINES) as worker:
-            worker.read(size)
-            then(worker)
-        equal(f"J6 {name} {'accepts' if accepted else 'does not accept'} a job", [brief(job) for job in remaining(q, q)],
-              [] if accepted else [(b"job", 2)])
+    # Each call has the flags with which it accepts the job.
+    calls = (("the next read()", 9, lambda w: outcome(os.read, w.fd, 9), (READ_ACCEPTS,)),
+             ("fsync()", 9, Worker.sync, (0, READ_ACCEPTS)),
+             ("COMMIT", 9, lambda w: commit(w.fd), (0, READ_ACCEPTS)),
+             ("poll()", 9, Worker.events, ()),
+             ("fsync() before the newline", 3, Worker.sync, ()),
+             ("the read() of its last piece", 3, Worker.read, ()))
+    for flags in 0, EXPLICIT, READ_ACCEPTS:
+        for name, size, then, accepts in calls:
+            put(q, b"job")
+            with Worker(q, q, 1, flags, form=LINES) as worker:
+                worker.read(size)
+                then(worker)
+            verb, left = ("accepts", []) if flags in accepts else ("keeps", [(b"job", 2)])
+            equal(f"J6 flags {flags}: {name} {verb} a job", list(map(brief, remaining(q, q))), left)
     a, b = Worker(q, q), Worker(q, q)
     say(comes_true(lambda: not a.events()), "W13 without a job, poll() reports nothing")
     put(q, b"job")
@@ -156,6 +162,28 @@ def accepting(q):
     say(a.idle(), "J7 a close() that is not the last releases nothing")
     b.close()
     equal("J6 processes that share an open are one worker", values_of(remaining(q, q)), [b"next"])
+
+
+def unanswered(q):
+    put(q, *numbered(2))
+    with Worker(q, q, 1, 0) as worker:
+        job = worker.take()
+        equal("J6 a read before the answer fails, and poll() leads to it",
+              (outcome(os.read, worker.fd, 999), worker.events()), ("ENOBUFS", select.POLLIN))
+        equal("J6 the worker keeps its job", outcome(worker.ack, ACCEPT, job), 0)
+        equal("J6 and goes on after the answer", brief(worker.take()), (b"1", 1))
+        worker.sync()
+    kbroker("topic", "alter", q, "--partitions", "2")
+    put(q, *numbered(3), partition=1)
+    with Worker(q, q, 4, 0) as worker:
+        worker.gather(3)
+        put(q, b"skipped", b"behind")
+        with Worker(q, q, 1, 0) as other:
+            other.take()
+            equal("J11 with room for more, a read adds jobs", worker.take()[:2], (0, 3))
+            fails("J11 up to the maximum", errno.ENOBUFS, os.read, worker.fd, 999)
+            equal("J6 fsync() accepts the jobs of several partitions", outcome(worker.sync), 0)
+    equal("J6 and no others", values_of(remaining(q, q, 2)), [b"skipped"])
 
 
 def leaving(q):
@@ -256,8 +284,9 @@ def retries(q):
 def many(q):
     put(q, *numbered(10))
     a = Worker(q, q)
-    equal("J11 1 to 1024 jobs, and known flags", [outcome(a.set_mode, *mode) for mode in ((0,), (1025,), (1, 2), (1024,), (4,))],
-          ["EINVAL"] * 3 + [0, 0])
+    modes = (0,), (1025,), (1, 4), (1, EXPLICIT | READ_ACCEPTS), (1024,), (4, READ_ACCEPTS)
+    equal("J11 1 to 1024 jobs, and one known flag", [outcome(a.set_mode, *mode) for mode in modes],
+          ["EINVAL"] * 4 + [0, 0])
     equal("J11 one read() returns as many as the worker may hold", values_of(a.jobs()), numbered(4))
     fails("J11 no change while it holds any", errno.EBUSY, a.set_mode, 2)
     equal("J11 or as many as fit, at multiples of 8 bytes", values_of(a.jobs(3 * (HEAD + 8) - 8)), [b"4", b"5"])
@@ -305,6 +334,7 @@ def other_calls(q):
     equal("J17 lseek()", {outcome(os.lseek, worker.fd, 0, whence) for whence in range(3)}, {"ESPIPE"})
     pipe = os.pipe()
     fails("J17 splice()", errno.EINVAL, os.splice, worker.fd, pipe[1], 999)
+    fails("J17 sendfile()", errno.EINVAL, os.sendfile, pipe[1], worker.fd, None, 999)
     got = info(worker.fd)
     equal("J17 GET_INFO", (got["format"], got["partition"], got["partitions"], got["features"] >> 9 & 1), (RECORD, -1, 1, 1))
     names = "SET_ACKS GET_POSITION SEEK_TIME LAST_WRITE SET_TARGET JOIN_GROUP GET_SHARE SET_ISOLATION TXN_BEGIN TXN_JOIN TXN_COMMIT TXN_ABORT OPEN_PROGRESS"
@@ -334,7 +364,8 @@ def quota(q):
 
 
 def shells(q):
-    loop = 'work() { printf "%s\\n" "$1"; [ "$1" != stop ]; }; while read -r job <&3; do work "$job" 3<&- || exit; done 3<"$0"'
+    loop = ('work() { printf "%s\\n" "$1"; [ "$1" != stop ]; }; '
+            'while read -r job <&3; do work "$job" 3<&- || exit; echo accept >&3; done 3<>"$0"')
     jobs = numbered(40) + [b"$(false) * \\n", b""]
     put(q, *jobs, b"stop", b"after")
     for shell in "bash", "dash":
@@ -342,13 +373,32 @@ def shells(q):
         done = subprocess.run((shell, "-c", loop, f"{DEV}/{q}/+{shell}"), stdout=subprocess.PIPE, timeout=60, check=False)
         equal(f"a loop of {shell} does each job until one fails", done.stdout.splitlines(), jobs + [b"stop"])
         equal("and gives that one back", [brief(job) for job in remaining(q, shell)], [(b"stop", 2), (b"after", 1)])
-    equal("head prints the first jobs", subprocess.check_output(("head", "-n", "2", f"{DEV}/{q}/+head"), timeout=60), b"0\n1\n")
-    equal("and gives its last one back", brief(Worker(q, "head").take()), (b"1", 2))
     remaining(q, "bash")
     loops = [subprocess.Popen((shell, "-c", loop, f"{DEV}/{q}/+bash"), stdout=subprocess.PIPE) for shell in ("bash", "dash") * 2]
     put(q, *jobs, b"stop")
     equal("four loops at once do each job once, and each tries the one that fails",
           sorted(line for each in loops for line in each.communicate(timeout=60)[0].splitlines()), sorted(jobs + [b"stop"] * 4))
+
+
+def careless(q):
+    """Programs that read without an answer lose no job."""
+    loop = 'while read -r job <&3; do echo "$job"; false; done 3<"$0"'
+    programs = {"cat": ("cat",), "head": ("head", "-n", "3"),
+                "xargs": ("xargs", "-n", "1", "-a"),
+                "a pipe": ("sh", "-c", 'cat "$0" | { read -r job; echo "$job"; exit 1; }'),
+                "bash": ("bash", "-c", loop), "dash": ("dash", "-c", loop),
+                "read -t": ("bash", "-c", loop.replace("-r", "-r -t 100"))}
+    put(q, *numbered(5))
+    for name, command in programs.items():
+        done = subprocess.run((*command, f"{DEV}/{q}/+{name}"), capture_output=True, timeout=60,
+                              check=False)
+        with Worker(q, name, 5, EXPLICIT) as heir:
+            equal(f"J6 {name} ends after one job, and leaves all",
+                  (done.stdout, [brief(job) for job in heir.gather(5)]),
+                  (b"0\n", [(b"0", 2)] + [(value, 1) for value in numbered(5)[1:]]))
+        if name == "cat":
+            equal("J6 with an error that the manual explains",
+                  (done.returncode, b"No buffer space available" in done.stderr), (1, True))
 
 
 def memory(q):
@@ -360,5 +410,5 @@ def memory(q):
     equal("J2 with more, that group works", Worker(q, f"{len(workers):0200}").take().value, b"job")
 
 
-run_parts(nodes, taking, waiting, formats, accepting, leaving, times, acknowledging, retries, many, window, other_calls, quota,
-          shells, memory)
+run_parts(nodes, taking, waiting, formats, accepting, unanswered, leaving, times, acknowledging,
+          retries, many, window, other_calls, quota, careless, shells, memory)

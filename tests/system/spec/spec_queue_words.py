@@ -15,8 +15,8 @@ import time
 
 from device_lib import (DEV, DIR, RECORD, Thread, fails, info, kbroker, lines_of, open_, opens_as,
                         record, set_format, set_max_poll)
-from queue_lib import (ACCEPT, NO_PAUSE, REJECT, RELEASE, Worker, brief, configure, dead_letters, numbered, outcome, put, remaining,
-                       run_parts, values_of)
+from queue_lib import (ACCEPT, NO_PAUSE, READ_ACCEPTS, REJECT, RELEASE, Worker, brief, configure,
+                       dead_letters, numbered, outcome, put, remaining, run_parts, values_of)
 from tap import equal, say
 from waits import comes_true, wait_for
 from words_lib import CANCEL, LATER, REVOKE, SKIP, Talker, answer, reason_of
@@ -60,7 +60,7 @@ def holding(q):
     worker.sync()
     worker.close()
     worker = Talker(q, q)
-    worker.set_mode(1)
+    worker.set_mode(1, READ_ACCEPTS)
     equal("J18 neither a read, poll(), fsync() nor close() has accepted it", (worker.read(), worker.job()), (b"a\n", (0, 0, 2)))
     equal("J18 KBROKER_IOC_SET_WORKER does not change that", outcome(worker.read), "ENOBUFS")
     equal("J19 an answer for another job fails", {worker.say(f"accept {name}") for name in ("0:1", "1:0", "4294967296:0", f"0:{2 ** 64}")},
