@@ -2,17 +2,31 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
 # clock: simulated
+# timeout: 1500
 """The nodes of a cluster own the store together, and free it only when none needs a tier."""
-import os
+import json
 import pathlib
 import re
-import shutil
 
 from backup_lib import PLACE, as_json
 from tap import equal, say
+from tier_histories import copy, move
 from tier_lib import Service, fill, folder, in_state, lines, objects, offload, offloaded
 from tier_nodes import all_read, place, run
 from waits import comes_true, wait_for
+
+WAITING = "to verify that no other copy"
+# A node could watch its mark, become able to vouch, and let another one watch in this time.
+QUIET_SECONDS = 110
+
+
+def stored():
+    return {path: path.read_bytes() for path in pathlib.Path(PLACE).rglob("*") if path.is_file()}
+
+
+def mark_of(node):
+    meta = pathlib.Path(node.dir, "meta.properties").read_text()
+    return pathlib.Path(PLACE, "_tier/nodes", re.search(r"directory.id=(.*)", meta)[1])
 
 
 def owners(nodes):
@@ -43,8 +57,7 @@ def purged(name, nodes):
 def cut_off(name, nodes):
     place(name, nodes[0])
     third = nodes[2]
-    meta = pathlib.Path(third.dir, "meta.properties").read_text()
-    mark = pathlib.Path(PLACE, "_tier/nodes", re.search(r"directory.id=(.*)", meta)[1])
+    mark = mark_of(third)
     third.link("down")
     wait_for(lambda: third.id not in nodes[0].alive())
     for which in "once", "again":
@@ -55,22 +68,112 @@ def cut_off(name, nodes):
     wait_for(lambda: owners(nodes) == [True] * 3)
 
 
-def moved(name, nodes):
-    first, second, third = nodes
+def stop(node):
+    Service.all[node.id - 1].kill()
+    node.kill_daemon()
+    node.stop_broker("--now")
+
+
+def start(node):
+    node.start_broker()
+    node.start_daemon()
+    Service.all[node.id - 1].start()
+
+
+def await_renewals(node, count):
+    for _ in range(count):
+        before = mark_of(node).read_bytes()
+        wait_for(lambda: mark_of(node).read_bytes() != before)
+
+
+def snapshot(node):
+    """Copy the node's disks, and wait until that copy is old and its peers can vouch."""
+    wait_for(mark_of(node).exists)
+    stop(node)
+    for path in node.dir, node.daemon_dir:
+        copy(path, f"{path}.snapshot")
+    start(node)
+    await_renewals(node, 4)
+
+
+def restore(node):
+    for path in node.dir, node.daemon_dir:
+        copy(f"{path}.snapshot", path)
+
+
+def needs_no_command(what, name, nodes, change):
+    """Each of two topics has one replica. The third node gets its own only after the change."""
+    first, _, third = nodes
     place(name, first)
     offload(name, 100, node=first)
-    third.stop_broker()
-    os.rename(third.dir, f"{third.dir}.old")
-    shutil.copytree(f"{third.dir}.old", third.dir)
-    shutil.rmtree(f"{third.dir}.old")
-    third.start_broker()
-    in_state(name, "not-owner", node=first)
-    say(comes_true(lambda: owners(nodes) == [False] * 3), "a copied node stops its whole cluster")
-    fill(name, 100, node=first)
-    second.run("tier", "own")
-    offloaded(name, 200, node=first)
-    say(comes_true(lambda: owners(nodes) == [True] * 3), "one command makes all nodes owners again")
+    stop(third)
+    change(third)
+    logs = [len(service.log()) for service in Service.all]
+    before = mark_of(third).read_bytes()
+    start(third)
+    say(comes_true(lambda: mark_of(third).read_bytes() != before, 90), f"{what} takes a new mark")
+    said = "".join(service.log()[at:] for service, at in zip(Service.all, logs))
+    say(WAITING in said and "only reads" not in said, "after a watch, and no node pauses", said)
+    offload(name, 100, node=first)
+    offload("third", 100, node=place("third", third))
+    equal("all nodes own the store", owners(nodes), [True] * 3)
     all_read("no record is lost", name, nodes, lines(0, 200))
+    first.run("topic", "delete", "--now", "third")
 
 
-run(purged, cut_off, moved)
+def restored(name, nodes):
+    snapshot(nodes[2])
+    needs_no_command("a restored node", name, nodes, restore)
+
+
+def moved(name, nodes):
+    needs_no_command("a moved node", name, nodes, lambda node: move(node.dir))
+
+
+def needs_command(name, nodes):
+    fill(name, 100, node=nodes[0])
+    nodes[1].run("tier", "own")
+    offloaded(name, 100, node=nodes[0])
+    say(comes_true(lambda: owners(nodes) == [True] * 3), "one command makes all nodes owners again")
+
+
+def running_twice(name, nodes):
+    """The test renews the mark, as another copy of the third node would."""
+    first, _, third = nodes
+    service = Service.all[2]
+    place(name, first)
+    stop(third)
+    move(third.dir)
+    watches = service.log().count(WAITING)
+    start(third)
+    wait_for(lambda: service.log().count(WAITING) > watches)
+    mark = json.loads(mark_of(third).read_text())
+    mark["serial"] += 1
+    mark_of(third).write_text(json.dumps(mark))
+    in_state(name, "not-owner", node=first)
+    equal("a node with a running original stops its cluster, and leaves the mark alone",
+          (owners(nodes), json.loads(mark_of(third).read_text())), ([False] * 3, mark))
+    needs_command(name, nodes)
+
+
+def cloned(name, nodes):
+    """A clone of a cluster that has stopped. Only one node is old, and no original shows itself."""
+    first, _, third = nodes
+    place(name, first)
+    snapshot(third)
+    for node in nodes:
+        stop(node)
+    restore(third)
+    before = stored()
+    for node, service in zip(nodes, Service.all):
+        service.env = service.env | {"KBROKER_TIER_BOOT": "another"}
+        start(node)
+    wait_for(lambda: first.alive() == {1, 2, 3})
+    in_state(name, "not-owner", node=first)
+    say(not comes_true(lambda: stored() != before, QUIET_SECONDS, 5),
+        "the current nodes of a clone do not vouch for it, and it writes nothing")
+    equal("none of its nodes is the owner", owners(nodes), [False] * 3)
+    needs_command(name, nodes)
+
+
+run(purged, cut_off, restored, moved, running_twice, cloned)

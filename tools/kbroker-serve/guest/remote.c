@@ -45,6 +45,9 @@ static void warn_if_moved(const char *place)
 	const char *identity = setting("remote-identity") ?: "";
 	const char *token = configs_value(1, "config", TIER_OWNER) ?:
 			    configs_value(1, "all brokers", TIER_OWNER);
+	const char *condition = setting("cluster-host") ?
+				"they do not resume within a minute, and no other copy is in use" :
+				"no other copy is in use";
 	char before[128];
 	bool is_new = strcmp(read_line(IDENTITY_NOTE, before, sizeof(before)), identity);
 	FILE *note = is_new ? fopen(IDENTITY_NOTE, "we") : NULL;
@@ -53,9 +56,10 @@ static void warn_if_moved(const char *place)
 		fprintf(note, "%s\n", identity);
 		fclose(note);
 	}
-	if (token && ((is_new && *before) || !strcmp(token, "nobody")))
+	/* A '?' follows the token until another node vouches for the cluster. */
+	if (token && ((is_new && *before) || !strcmp(token, "nobody") || strchr(token, '?')))
 		warnx("warning: a disk was moved, copied or rolled back, so uploads to %s are %s",
-		      place, "paused\n  if no other copy is in use, run 'kbroker-serve tier own'");
+		      place, TEXT("paused\n  if %s, run 'kbroker-serve tier own'", condition));
 }
 
 /* A config of the node itself overrides that of all brokers. */

@@ -65,6 +65,15 @@ static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 	broker->in_touch = !broker->clustered || kb_cluster_is_in_touch(msg);
 }
 
+static void take_token(struct kb_broker_view *broker, const char *value)
+{
+	static const char separators[] = { KB_TOKEN_ASKED, KB_TOKEN_VOUCHED, '\0' };
+	int len = (int)strcspn(value, separators);
+
+	snprintf(broker->token, sizeof(broker->token), "%.*s", len, value);
+	snprintf(broker->request, sizeof(broker->request), "%s", value + len);
+}
+
 static void take_config(const struct kb_nl_msg *msg, void *arg)
 {
 	const char *name = kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]);
@@ -72,7 +81,7 @@ static void take_config(const struct kb_nl_msg *msg, void *arg)
 	struct kb_broker_view *broker = arg;
 
 	if (!strcmp(name, KB_CONFIG_TIER_OWNER))
-		snprintf(broker->token, sizeof(broker->token), "%s", value);
+		take_token(broker, value);
 	else if (!strcmp(name, "deleted.topic.retention.ms"))
 		broker->deleted_retention_ms = atoll(value);
 	else if (!strcmp(name, "log.retention.ms"))

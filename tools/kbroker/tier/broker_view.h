@@ -13,6 +13,9 @@
 #include "transfer/catalog.h"
 
 #define KB_CONFIG_TIER_OWNER	"remote.log.storage.owner"
+/* In that config, one of these and a random text follow the token while a node seems a copy. */
+#define KB_TOKEN_ASKED		'?'
+#define KB_TOKEN_VOUCHED	'+'
 
 /**
  * struct kb_retention - a broker's defaults of the configs that decide which records stay
@@ -31,7 +34,8 @@ struct kb_retention {
  * @origin: the id of its cluster, or else of its directory
  * @directory_id: the id of its directory
  * @dir: the path of that
- * @token: its remote.log.storage.owner, or ""
+ * @token: its remote.log.storage.owner up to @request, or ""
+ * @request: the rest of that config from KB_TOKEN_ASKED or KB_TOKEN_VOUCHED on, or ""
  * @started_ms: when it has started
  * @deleted_retention_ms: its deleted.topic.retention.ms; negative for no limit
  * @retention: its defaults for topics
@@ -43,6 +47,7 @@ struct kb_broker_view {
 	char directory_id[24];
 	char dir[PATH_MAX];
 	char token[KB_TIER_NAME_SIZE];
+	char request[KB_TIER_NAME_SIZE];
 	int64_t started_ms;
 	int64_t deleted_retention_ms;
 	struct kb_retention retention;

@@ -17,11 +17,21 @@
  *    and writes nothing. A running original renews the mark in that time, and so keeps the store.
  * 4. A node that has found itself to be a copy remembers that, for its whole cluster, until
  *    "kbroker tier own". It does not take over when the original stops.
+ * 5. The only exception is a node that was restored or moved within the owner's cluster. It takes
+ *    a new mark if another node vouches for the cluster, and nobody renews its old mark for
+ *    WATCH_MS. Only a node that has been the owner for the last WATCH_MS vouches.
  *
  * The file _tier/owner names an origin, which is the id of a cluster or of a standalone broker's
  * directory, and a token. A broker is the owner if it has that origin, its remote.log.storage.owner
- * has that token, and its marks agree. A node whose marks disagree sets its token to NOBODY, since
- * the rest of its cluster may be copies as well.
+ * has that token, and its marks agree. A standalone broker whose marks disagree sets its token to
+ * NOBODY, and so does any node that sees a running original.
+ *
+ * A member of a cluster whose marks disagree appends KB_TOKEN_ASKED and a random text to the token.
+ * The rest of its cluster may be copies as well, so that counts as NOBODY for every node that
+ * cannot vouch, which includes all nodes of a clone. One that can vouch changes the character to
+ * KB_TOKEN_VOUCHED, and the asking node then removes the request. The answer does not go through
+ * the store, because a clone could read it there. A service of 0.7.0 pauses during a request, as it
+ * does for any token that is not the store's.
  *
  * A broker without a token claims a place that has no tiers, and gives itself the token FIRST. All
  * nodes of a cluster write the same file, so they cannot race. From then on, a new node that has
@@ -46,6 +56,7 @@
 #define FIRST		"first"
 #define NOBODY		"nobody"
 #define PAUSED		", so uploads are paused"
+#define RUNNING_COPY	"is a copy of a running broker's directory"
 
 #define BROKER_MS	1000
 #define RETRY_MS	5000
@@ -77,6 +88,10 @@ struct kb_tier_owner {
 	struct kb_mark watched;		/* the store's mark when the watch began */
 	/* A watch saw no original. A command, or a node with a full disk, cannot store that. */
 	bool has_watched;
+	int64_t owned_ms;		/* since when it has been the owner without a break */
+	int64_t confirmed_ms;		/* when verify() last returned 1 */
+	char asked[KB_TIER_NAME_SIZE];	/* the random text of this node's request, or "" */
+	bool is_vouched_for;		/* another node has answered that request */
 	int result;			/* returned by the last verify() */
 	char cause[CAUSE_SIZE];		/* the message for @result, unless that is 1 */
 	char term[KB_TIER_TERM_SIZE];	/* the owner's origin and token, if @result is 1 */
@@ -112,6 +127,7 @@ struct kb_tier_owner *kb_tier_owner_new(struct kb_store *store)
 	owner->renewed_ms = NEVER;
 	owner->kept_ms = NEVER;
 	owner->watch_ms = NEVER;
+	owner->confirmed_ms = NEVER;
 	return owner;
 }
 
@@ -241,7 +257,7 @@ static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int6
 {
 	if (owner->watch_ms != NEVER && stored->beat[0] &&
 	    strcmp(stored->beat, owner->watched.beat))
-		return resign(owner, "is a copy of a running broker's directory");
+		return resign(owner, RUNNING_COPY);
 	/* The store may only have caught up with the directory's mark. */
 	if (owner->watch_ms == NEVER || stored->serial != owner->watched.serial) {
 		owner->watch_ms = boot_ms();
@@ -263,6 +279,88 @@ static int renew_marks(struct kb_tier_owner *owner, const struct kb_marks *marks
 	return kb_marks_renew(owner->store, &owner->broker, marks);
 }
 
+/* ---- a restored node in the owner's cluster (invariant 5) ---- */
+
+static bool is_asked(const struct kb_broker_view *broker)
+{
+	return broker->request[0] == KB_TOKEN_ASKED;
+}
+
+/* After a break of WATCH_MS, a clone of the other nodes may have used the store. */
+static bool is_unbroken(const struct kb_tier_owner *owner)
+{
+	return boot_ms() - owner->confirmed_ms < WATCH_MS;
+}
+
+static bool can_vouch(const struct kb_tier_owner *owner)
+{
+	return !owner->passive && is_unbroken(owner) && boot_ms() - owner->owned_ms >= WATCH_MS;
+}
+
+/* Without a @kind, remove the request. Returns 0 or a negative errno. */
+static int set_request(struct kb_tier_owner *owner, char kind, const char *random)
+{
+	char request[KB_TIER_NAME_SIZE], value[2 * KB_TIER_NAME_SIZE];
+
+	snprintf(request, sizeof(request), "%c%.*s", kind, (int)sizeof(request) - 2, random);
+	snprintf(value, sizeof(value), "%s%s", owner->broker.token, request);
+	if (kb_broker_view_set_token(&owner->nl, &owner->broker, value))
+		return kb_store_fail(-EIO, "cannot set " KB_CONFIG_TIER_OWNER);
+	strcpy(owner->broker.request, request);
+	return 0;
+}
+
+/* Returns 1 if another node has vouched for the cluster; otherwise as verify(). */
+static int ask_peers(struct kb_tier_owner *owner, const char *cause)
+{
+	const char *request = owner->broker.request;
+
+	if (owner->is_vouched_for)
+		return 1;
+	if (request[0] == KB_TOKEN_VOUCHED && owner->asked[0] &&
+	    !strcmp(request + 1, owner->asked)) {
+		int err = set_request(owner, '\0', "");
+
+		owner->is_vouched_for = !err;
+		return err ?: 1;
+	}
+	return kb_mark_random(owner->asked) ?: set_request(owner, KB_TOKEN_ASKED, owner->asked) ?:
+	       kb_store_fail(KB_TIER_WATCHING, "%s %s; asking the other nodes whether they own %s",
+			     owner->broker.dir, cause, owner->store->location);
+}
+
+static void forget_request(struct kb_tier_owner *owner)
+{
+	owner->asked[0] = '\0';
+	owner->is_vouched_for = false;
+}
+
+/* Deals with marks that disagree for @cause. Returns as verify(). */
+static int replace_mark(struct kb_tier_owner *owner, struct kb_marks *marks, int64_t asked_ms,
+			const char *cause)
+{
+	bool was_renewed = owner->watch_ms != NEVER &&
+			   (marks->stored.serial != owner->watched.serial ||
+			    strcmp(marks->stored.random, owner->watched.random));
+	int ret;
+
+	if (!owner->broker.clustered || owner->passive)
+		return resign(owner, cause);
+	if (was_renewed)
+		return resign(owner, RUNNING_COPY);
+	ret = ask_peers(owner, cause);
+	if (ret > 0)
+		ret = watch(owner, &marks->stored, asked_ms);
+	if (ret <= 0)
+		return ret;
+	forget_request(owner);
+	if (marks->stored.serial >= marks->own.serial)
+		marks->own = marks->stored;
+	return renew_marks(owner, marks) ?: 1;
+}
+
+/* ---- the decision ---- */
+
 static int check_marks(struct kb_tier_owner *owner, bool renew)
 {
 	int64_t asked_ms = boot_ms();
@@ -275,9 +373,11 @@ static int check_marks(struct kb_tier_owner *owner, bool renew)
 	verdict = kb_marks_judge(&marks);
 	switch (verdict) {
 	case KB_MARKS_MOVED:
-		return resign(owner, "was moved, or is a copy of a broker's directory");
+		return replace_mark(owner, &marks, asked_ms,
+				    "was moved, or is a copy of a broker's directory");
 	case KB_MARKS_OVERTAKEN:
-		return resign(owner, "is a copy of a broker's directory, or was rolled back");
+		return replace_mark(owner, &marks, asked_ms,
+				    "is a copy of a broker's directory, or was rolled back");
 	case KB_MARKS_UNPROVEN:
 		ret = owner->has_watched ? 1 : watch(owner, &marks.stored, asked_ms);
 		if (ret <= 0)
@@ -303,7 +403,7 @@ static int verify(struct kb_tier_owner *owner, bool renew)
 	struct kb_owner_file file;
 	int ret;
 
-	if (!strcmp(broker->token, NOBODY))
+	if (!strcmp(broker->token, NOBODY) || (is_asked(broker) && !can_vouch(owner)))
 		return kb_store_fail(0, "the directory of %s was moved, copied or rolled back%s",
 				     broker->clustered ? "a node" : "this broker", PAUSED);
 	ret = kb_owner_file_read(owner->store, &file);
@@ -319,7 +419,12 @@ static int verify(struct kb_tier_owner *owner, bool renew)
 				     KB_CONFIG_TIER_OWNER " was changed");
 	name_term(&file, owner->term);
 	ret = broker->token[0] ? 1 : take_first_token(owner);
-	return ret > 0 ? check_marks(owner, renew) : ret;
+	if (ret > 0)
+		ret = check_marks(owner, renew);
+	/* If this fails, the next renewal tries again. */
+	if (ret > 0 && is_asked(broker))
+		set_request(owner, KB_TOKEN_VOUCHED, broker->request + 1);
+	return ret;
 }
 
 static void note_result(struct kb_tier_owner *owner, int result)
@@ -330,6 +435,10 @@ static void note_result(struct kb_tier_owner *owner, int result)
 	owner->result = result;
 	if (result != KB_TIER_WATCHING)
 		owner->watch_ms = NEVER;
+	if (result > 0 && !is_unbroken(owner))
+		owner->owned_ms = boot_ms();
+	if (result >= 0 || result == KB_TIER_WATCHING)
+		owner->confirmed_ms = result > 0 ? boot_ms() : NEVER;
 	snprintf(owner->cause, sizeof(owner->cause), "%s", result > 0 ? "" : kb_store_error());
 	if (owner->passive)
 		return;
@@ -357,7 +466,11 @@ static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
 		owner->renewed_ms = NEVER;
 		owner->watch_ms = NEVER;
 		owner->has_watched = false;
+		owner->confirmed_ms = NEVER;
+		forget_request(owner);
 	}
+	if (strcmp(broker.request, owner->broker.request))
+		owner->verified_ms = NEVER;
 	owner->broker = broker;
 	owner->looked_ms = now;
 	return 0;
@@ -373,7 +486,8 @@ static void keep_mark(struct kb_tier_owner *owner, int64_t now)
 	struct kb_owner_file file;
 	struct kb_marks marks;
 
-	if (now - owner->kept_ms < RENEW_MS || !strcmp(owner->broker.token, NOBODY))
+	if (now - owner->kept_ms < RENEW_MS || !strcmp(owner->broker.token, NOBODY) ||
+	    is_asked(&owner->broker))
 		return;
 	owner->kept_ms = now;
 	if (kb_owner_file_read(owner->store, &file))

@@ -2,7 +2,8 @@
 /*
  * Whether this broker may change its remote storage. Only the owner uploads and deletes. A
  * restored broker, a copy of one, and one whose directory was rolled back only read, until
- * "kbroker tier own" makes them the owner. owner.c has the rules.
+ * "kbroker tier own" makes them the owner. A node that is restored within the owner's running
+ * cluster needs no command. owner.c has the rules.
  *
  * Several threads can use one struct kb_tier_owner. It has its own connection to the module, and
  * logs why the broker is not the owner. Make a new one whenever the broker or the place changes.
