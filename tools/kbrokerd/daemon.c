@@ -1100,6 +1100,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 	if (init(daemon) || confine(conf, &lacks))
 		return 1;
 	daemon->generations = kbd_generations_new(daemon);
+	daemon->level.wait = kbd_level_wait_new(daemon);
 	if ((daemon->member && !daemon->diverged && start_raft(daemon)) ||
 	    (daemon->member && !daemon->noted && note_member(daemon)) || init_session(daemon))
 		return 1;

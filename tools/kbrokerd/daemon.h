@@ -40,6 +40,7 @@ struct kbd_reach;
  * struct kbd_report - a daemon's latest report to the controller
  * @id: the daemon's node.id
  * @level: the highest feature level that the daemon supports
+ * @level_wait_ms: its kbd_level_wait_left()
  * @rack: its rack, or "" if it has reported none
  * @probed: id of its last completed probe of the brokers (reach.h)
  * @unreached: a broker to which it cannot connect, or KBD_NO_BROKER
@@ -49,6 +50,7 @@ struct kbd_reach;
 struct kbd_report {
 	s32 id;
 	u32 level;
+	u32 level_wait_ms;
 	char rack[KBD_RACK_MAX + 1];
 	u64 probed;
 	s32 unreached;

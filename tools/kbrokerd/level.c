@@ -3,9 +3,11 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/old_nodes.h"
 #include "daemon.h"
+#include "kbrokerd/controller/finding.h"
 #include "kbrokerd/health/retreat.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
@@ -15,6 +17,10 @@
 /* Time for the members' reports, before the controller hands over and the log names old nodes */
 #define SETTLE_MS	2000
 #define LIST_SIZE	64
+#define HOUR_MS		3600000
+/* The risks of a cluster below KBD_LEVEL */
+#define RISKS \
+	"retention can delete records that are unread or have just arrived, and jobs can be dropped"
 
 static void list_add(char list[LIST_SIZE], s32 id)
 {
@@ -56,26 +62,109 @@ static void put_upgrade(struct kbd_daemon *daemon, struct kbd_buf *buf, u32 leve
 	kbd_put_u32(buf, KBD_A_LEVEL, level);
 }
 
-/* ---- on request ---- */
+static void propose_upgrade(struct kbd_daemon *daemon, u32 level)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_log("raising the cluster's level from %u to %u",
+		kbd_controller_state(daemon->ctl)->level, level);
+	put_upgrade(daemon, &buf, level);
+	kbd_raft_propose(daemon->raft, buf.data, buf.len, ~0ULL);
+	kbd_buf_free(&buf);
+}
+
+/* ---- up to the highest level ---- */
+
+/**
+ * struct obstacles - the reasons why the level does not rise to KBD_LEVEL yet
+ * @old: the members that do not support it, or are not running
+ * @pinned: the other members on which the level is pinned
+ * @wait_ms: the longest wait of the rest
+ */
+struct obstacles {
+	char old[LIST_SIZE];
+	char pinned[LIST_SIZE];
+	u32 wait_ms;
+};
+
+static struct obstacles find_obstacles(struct kbd_daemon *daemon)
+{
+	struct obstacles found = { 0 };
+	struct kbd_raft_member member;
+	unsigned int at;
+	u32 wait_ms;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		if (!supports(daemon, member.id, KBD_LEVEL)) {
+			list_add(found.old, member.id);
+			continue;
+		}
+		wait_ms = member.id == daemon->conf.self.id ?
+			  kbd_level_wait_left(daemon->level.wait) :
+			  kbd_members_report(daemon, member.id)->level_wait_ms;
+		if (wait_ms == KBD_LEVEL_WAIT_PINNED)
+			list_add(found.pinned, member.id);
+		else
+			found.wait_ms = MAX(found.wait_ms, wait_ms);
+	}
+	return found;
+}
+
+bool kbd_level_can_rise(const struct kbd_daemon *daemon)
+{
+	return kbd_daemon_is_usable(daemon) && kbd_controller_state(daemon->ctl)->level < KBD_LEVEL;
+}
+
+void kbd_level_put_finding(struct kbd_daemon *daemon, struct kbd_buf *buf)
+{
+	struct kbd_finding finding = { KBD_FOUND_OLD_LEVEL, KBD_NO_BROKER };
+	struct obstacles found;
+	char when[KBD_WHY_SIZE];
+	unsigned int hours;
+
+	if (!kbd_level_can_rise(daemon))
+		return;
+	found = find_obstacles(daemon);
+	hours = howmany(found.wait_ms, HOUR_MS);
+	if (*found.old)
+		snprintf(when, sizeof(when), "It cannot rise until these nodes run this version: %s",
+			 found.old);
+	else if (*found.pinned)
+		snprintf(when, sizeof(when), "It is pinned on these nodes: %s", found.pinned);
+	else if (hours > 48)
+		snprintf(when, sizeof(when), "It rises by itself within %u days",
+			 howmany(hours, 24));
+	else if (hours > 1)
+		snprintf(when, sizeof(when), "It rises by itself within %u hours", hours);
+	else
+		snprintf(when, sizeof(when), "It rises by itself within an hour");
+	finding.command = *found.old ? NULL : "kbroker cluster upgrade";
+	kbd_finding_put(buf, &finding, "The cluster's level is %u. Below level %d, %s. %s.",
+			kbd_controller_state(daemon->ctl)->level, KBD_LEVEL, RISKS, when);
+}
+
+static void raise_if_due(struct kbd_daemon *daemon, u64 now_ms)
+{
+	struct obstacles found = find_obstacles(daemon);
+
+	if (!*found.old && !*found.pinned && !found.wait_ms && !kbd_members_is_adding(daemon))
+		propose_upgrade(daemon, KBD_LEVEL);
+	daemon->level.due_ms = now_ms + SETTLE_MS;
+}
 
 void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call)
 {
-	bool rises = kbd_controller_state(daemon->ctl)->level < KBD_LEVEL;
-	char list[LIST_SIZE] = "", text[KBD_WHY_SIZE];
-	struct kbd_raft_member member;
+	struct obstacles found = find_obstacles(daemon);
 	struct kbd_buf buf = { 0 };
-	unsigned int at;
+	char text[KBD_WHY_SIZE];
 
 	/* The new member has not reported its level, and would exit at an entry that is too new. */
 	if (kbd_members_is_adding(daemon)) {
 		kbd_calls_refuse(daemon, call, EBUSY, "another daemon is being added; try again");
 		return;
 	}
-	for (at = 0; rises && kbd_raft_member(daemon->raft, at, &member); at++)
-		if (!supports(daemon, member.id, KBD_LEVEL))
-			list_add(list, member.id);
-	if (*list) {
-		snprintf(text, sizeof(text), KBD_OLD_NODES ", or are not running: %s", list);
+	if (*found.old && kbd_controller_state(daemon->ctl)->level < KBD_LEVEL) {
+		snprintf(text, sizeof(text), KBD_OLD_NODES ", or are not running: %s", found.old);
 		kbd_calls_refuse(daemon, call, EOPNOTSUPP, text);
 		return;
 	}
@@ -193,20 +282,14 @@ void kbd_level_heard(struct kbd_daemon *daemon, const struct kbd_message *answer
 static void raise_or_hand_over(struct kbd_daemon *daemon, u64 now_ms)
 {
 	struct census census = take_census(daemon);
-	struct kbd_buf buf = { 0 };
 
-	if (!*census.old && !census.open && census.majority) {
-		kbd_log("raising the cluster's level from %u to %d",
-			kbd_controller_state(daemon->ctl)->level, KBD_LEVEL_MIN);
-		put_upgrade(daemon, &buf, KBD_LEVEL_MIN);
-		kbd_raft_propose(daemon->raft, buf.data, buf.len, ~0ULL);
-		kbd_buf_free(&buf);
-	} else if (census.successor >= 0 && !daemon->level.raising &&
-		   now_ms - daemon->leads_ms >= SETTLE_MS) {
+	if (!*census.old && !census.open && census.majority)
+		propose_upgrade(daemon, KBD_LEVEL_MIN);
+	else if (census.successor >= 0 && !daemon->level.raising &&
+		 now_ms - daemon->leads_ms >= SETTLE_MS)
 		kbd_members_transfer(daemon, census.successor);
-	} else {
+	else
 		return;
-	}
 	daemon->level.due_ms = now_ms + SETTLE_MS;
 }
 
@@ -216,8 +299,13 @@ void kbd_level_tick(struct kbd_daemon *daemon)
 	u64 now_ms = uv_now(&daemon->loop);
 	char text[KBD_LEVEL_TEXT_SIZE];
 
-	if (daemon->raft && is_low(daemon) && kbd_daemon_leads(daemon) && now_ms >= level->due_ms)
-		raise_or_hand_over(daemon, now_ms);
+	kbd_level_wait_tick(level->wait);
+	if (daemon->raft && kbd_daemon_leads(daemon) && now_ms >= level->due_ms) {
+		if (is_low(daemon))
+			raise_or_hand_over(daemon, now_ms);
+		else if (kbd_level_can_rise(daemon))
+			raise_if_due(daemon, now_ms);
+	}
 	if (!name_old(daemon, text)) {
 		level->low_ms = 0;
 		return;

@@ -425,6 +425,8 @@ static void report(struct kbd_daemon *daemon)
 	kbd_certs_put_own(daemon->certs, &buf);
 	kbd_generations_put(daemon->generations, &buf);
 	kbd_put_u64(&buf, KBD_A_EPOCH, kbd_level_supported(daemon));
+	if (kbd_level_can_rise(daemon))
+		kbd_put_u32(&buf, KBD_A_LEVEL_WAIT, kbd_level_wait_left(daemon->level.wait));
 	kbd_calls_send(daemon, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }
@@ -491,6 +493,8 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	}
 	from->id = id;
 	from->level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
+	from->level_wait_ms = msg->attr[KBD_A_LEVEL_WAIT].data ?
+			      kbd_u32(&msg->attr[KBD_A_LEVEL_WAIT]) : KBD_LEVEL_WAIT_MS;
 	snprintf(from->rack, sizeof(from->rack), "%s", kbd_text(&peer[KBROKER_A_PEER_RACK]));
 	from->probed = kbd_u64(&msg->attr[KBD_A_PROBE]);
 	from->unreached = msg->attr[KBD_A_UNREACHED].data ? (s32)kbd_u32(&msg->attr[KBD_A_UNREACHED]) : KBD_NO_BROKER;

@@ -331,6 +331,8 @@ def nodes():
 def levels():
     done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", LEVEL)))
     exchange("raise the level", [done], ["cluster", "upgrade"], asked=[message(UPGRADE)])
+    exchange("the highest level cannot be pinned", [done], ["cluster", "upgrade", "--pin"], 1,
+             f"it is already {LEVEL}", [message(STATUS)])
     done = message(ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 10)))
     exchange("a controller of the previous release", [done], ["cluster", "upgrade"], 1,
              "stays at level 10: its controller has an older version")

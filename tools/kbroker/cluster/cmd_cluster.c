@@ -7,11 +7,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cluster/commands.h"
 #include "common/old_nodes.h"
+#include "kbrokerd/files.h"
 #include "kernel/objects.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
@@ -192,6 +194,41 @@ static int cmd_set(int argc, char **argv)
 
 /* ---- upgrade ---- */
 
+static const struct kb_opt upgrade_opts[] = {
+	{ "pin", 0, NULL, "keep the current level until this command is run without --pin" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+/* Return: false also if the cluster does not answer, which a pin does not need. */
+static bool has_highest_level(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	bool has;
+
+	kbd_begin(&buf, KBD_STATUS);
+	has = !kb_daemon_try(&buf, &answer) && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_LEVEL;
+	kb_answer_free(&answer);
+	kbd_buf_free(&buf);
+	return has;
+}
+
+static int pin_level(const char *dir)
+{
+	const char *temporary = KBD_LEVEL_PINNED ".new";
+
+	if (kb_daemon_check(dir) || kb_daemon_file_write(dir, temporary, "pinned\n") ||
+	    kb_daemon_file_rename(dir, temporary, KBD_LEVEL_PINNED))
+		return KB_REFUSED;
+	if (has_highest_level()) {
+		kb_remove_file(dir, KBD_LEVEL_PINNED);
+		return kb_fail(EALREADY, NULL, "cannot pin the level: it is already %d", KBD_LEVEL);
+	}
+	kb_note("the cluster keeps its level until you run this command without --pin");
+	return KB_OK;
+}
+
 static int cmd_upgrade(int argc, char **argv)
 {
 	struct kbd_buf buf = { 0 };
@@ -201,6 +238,13 @@ static int cmd_upgrade(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
+	if (kb_opt_has("pin")) {
+		char *dir = kb_daemon_dir();
+
+		ret = pin_level(dir);
+		free(dir);
+		return ret;
+	}
 	kbd_begin(&buf, KBD_UPGRADE);
 	ret = kb_daemon_ask(&buf, &answer, "cannot upgrade the cluster");
 	if (ret != KB_OK)
@@ -284,7 +328,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  "show which nodes use TLS, or set this node's mode: off, optional or required",
 	  kb_cluster_tls_opts, kb_cluster_tls },
 	{ "upgrade", NULL, "finalize a rolling upgrade: enable the new version's features",
-	  kb_cluster_daemon_opts, cmd_upgrade },
+	  upgrade_opts, cmd_upgrade },
 	{ "recover", NULL,
 	  "rebuild topic metadata from the brokers after restoring an old metadata log",
 	  recover_opts, cmd_recover },

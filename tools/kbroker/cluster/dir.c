@@ -25,7 +25,8 @@ static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "
 				     KB_MOVING_FILE, KBD_DUPLICATE, KBD_TLS_REQUIRED,
 				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KBD_RESERVE, KBD_OUTDATED, KBD_DIVERGED,
 				     KBD_PROMISE_LOG_FILE, KBD_RESCUE_ORDER, "daemon.conf.new", KB_ADOPT_JOURNAL,
-				     KBD_GENERATION_FILE, KB_UNFINISHED, KBD_LEFT };
+				     KBD_GENERATION_FILE, KB_UNFINISHED, KBD_LEFT, KBD_LEVEL_AGE,
+				     KBD_LEVEL_PINNED };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)

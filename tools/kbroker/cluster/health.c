@@ -213,6 +213,7 @@ const char *kb_finding_name(uint8_t kind)
 		[KBD_FOUND_TOKEN_KEYS_STALE] = "token_keys_stale",
 		[KBD_FOUND_DIVERGED] = "diverged",
 		[KBD_FOUND_REPLICATION_SLOW] = "replication_slow",
+		[KBD_FOUND_OLD_LEVEL] = "old_level",
 	};
 
 	return kind < ARRAY_SIZE(names) && names[kind] ? names[kind] : "unknown";

@@ -87,6 +87,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
 	kbd_certs_put_all(daemon->certs, &buf);
 	kbd_health_put(&buf, state, &facts);
+	kbd_level_put_finding(daemon, &buf);
 	kbd_calls_reply(daemon, checkup->call, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }

@@ -192,6 +192,12 @@ enum kbd_attr_type {
 	KBD_A_END
 };
 
+/*
+ * u32, in a daemon's own heartbeat: kbd_level_wait_left(). A controller of level 10 would reject a
+ * new attribute, but ignores this one there.
+ */
+#define KBD_A_LEVEL_WAIT	KBD_A_DRAIN_MS
+
 /** enum kbd_goal_kind - the goals that an operator can set. The first four take KBD_GOAL_RATE. */
 enum kbd_goal_kind {
 	/*
@@ -332,6 +338,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_DISK_UNPROBED,
 	KBD_FOUND_TOKEN_KEYS_STALE,
 	KBD_FOUND_REPLICATION_SLOW,
+	KBD_FOUND_OLD_LEVEL,
 };
 
 /** enum kbd_finding_attr - attributes of a problem or a warning */
