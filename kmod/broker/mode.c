@@ -47,6 +47,16 @@ int kbr_owner_check(const struct kbr_owner *owner, struct kbr_refusal *why)
 	return 0;
 }
 
+void kbr_owner_apply(const struct kbr_owner *owner, u32 *uid, u32 *gid, umode_t *mode)
+{
+	if (owner->set_uid)
+		*uid = from_kuid(&init_user_ns, owner->uid);
+	if (owner->set_gid)
+		*gid = from_kgid(&init_user_ns, owner->gid);
+	if (owner->set_mode)
+		*mode = owner->mode;
+}
+
 int kbr_access_check(const struct kbr_topic *topic, const struct cred *cred, unsigned int what)
 {
 	umode_t mode = READ_ONCE(topic->mode);

@@ -26,5 +26,7 @@ int kbr_access_check(const struct kbr_topic *topic, const struct cred *cred, uns
 
 /** kbr_owner_check() - validate @owner; 0, or -EINVAL for an invalid id or mode bits outside of 0777 */
 int kbr_owner_check(const struct kbr_owner *owner, struct kbr_refusal *why);
+/** kbr_owner_apply() - replace those stored values that @owner sets */
+void kbr_owner_apply(const struct kbr_owner *owner, u32 *uid, u32 *gid, umode_t *mode);
 
 #endif /* _KBR_BROKER_MODE_H */

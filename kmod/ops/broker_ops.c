@@ -563,12 +563,7 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 	if (err)
 		return err;
 	kbr_metadata_of_broker(broker, &found);
-	if (owner->set_uid)
-		found.uid = from_kuid(&init_user_ns, owner->uid);
-	if (owner->set_gid)
-		found.gid = from_kgid(&init_user_ns, owner->gid);
-	if (owner->set_mode)
-		found.mode = owner->mode;
+	kbr_owner_apply(owner, &found.uid, &found.gid, &found.mode);
 	found.configs = merged.statics;
 	found.dynamic = merged.dynamic;
 	found.defaults = merged.defaults;

@@ -202,12 +202,7 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 	found.replication_factor = change->replication_factor ?: found.replication_factor;
 	if (grown)
 		found.partitions = grown->count;
-	if (owner->set_uid)
-		found.uid = from_kuid(&init_user_ns, owner->uid);
-	if (owner->set_gid)
-		found.gid = from_kgid(&init_user_ns, owner->gid);
-	if (owner->set_mode)
-		found.mode = owner->mode;
+	kbr_owner_apply(owner, &found.uid, &found.gid, &found.mode);
 	if (!err) {
 		err = kbr_metadata_put_topic(broker, &found);
 		if (err)
