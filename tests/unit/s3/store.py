@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from urllib.parse import quote_plus
 
 from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, is_signed, write_config
 from tap import equal, plan, say
@@ -269,6 +270,22 @@ def faults(server):
         done = run(*config(proxy.endpoint, session_token="to/ken+="), "s3://bucket/f", "list", "many/")
         equal("a token with +, / and = is encoded and signed", (done.returncode, "token=1%2Fa%2Bb%2Fc%3D%3D&" in proxy.requests[-1].path,
                                                                 [is_signed(each) for each in proxy.requests]), (0, True, [True] * 3))
+
+    def foreign(safe):
+        """Unless the keys are encoded, Amazon sends a control character as XML 1.0 forbids it."""
+        def answer(_, path):
+            keys = ("f/a\x01", "f/b\0", "f/c d", "f/own/1", "f/z%")
+            listed = "".join(
+                f"<Contents><Key>{quote_plus(key, safe) if 'encoding-type=url' in path else key}"
+                "</Key><Size>0</Size><LastModified>2026-01-30T12:00:00Z</LastModified></Contents>"
+                for key in keys)
+            return 200, page.replace("true", "false").replace("<Is", listed + "<Is").encode(), {}
+        return answer
+
+    for safe in "/", "":
+        done = through(foreign(safe), "list", "", max_attempts=1)
+        equal(f"a listing omits foreign keys with control characters ({quote_plus('a/b', safe)})",
+              (done.stdout.split()[::3], done.stderr), ([b"own/1"], ""))
 
     rng = random.Random(2)
     with Proxy(server, lambda *_: rng.choice(["reset", "lost", "short", error(500, "InternalError")] + [None] * 20)) as proxy:

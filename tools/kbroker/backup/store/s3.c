@@ -470,12 +470,16 @@ static int s3_remove(struct kb_store *store, const char *key)
 	return ret == -ENOENT ? 0 : ret;
 }
 
-/* Get the page that c->token names, or the first one, and replace the token. */
+/*
+ * Get the page that c->token names, or the first one, and replace the token. The keys are
+ * URL-encoded, because those of other programs can have characters that XML forbids.
+ */
 static int get_page(struct call *c, const char *prefix, unsigned int keys)
 {
 	char *token = kb_s3_encode(c->token), *encoded = kb_s3_encode(prefix);
-	char *target = kb_asprintf("/?%s%s%slist-type=2&max-keys=%u%s%s", *token ? "continuation-token=" : "", token,
-				   *token ? "&" : "", keys, *encoded ? "&prefix=" : "", encoded);
+	char *target = kb_asprintf("/?%s%s%sencoding-type=url&list-type=2&max-keys=%u%s%s",
+				   *token ? "continuation-token=" : "", token, *token ? "&" : "",
+				   keys, *encoded ? "&prefix=" : "", encoded);
 	int ret;
 
 	c->request.method = "GET";

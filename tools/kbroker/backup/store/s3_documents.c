@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "backup/store/s3_config.h"
 #include "backup/store/s3_key.h"
 #include "backup/store/s3_text.h"
 #include "backup/store/xml.h"
@@ -74,6 +75,26 @@ static const char *end_object(struct page *p)
 	return p->ret ? "an object was refused" : NULL;
 }
 
+/*
+ * Some servers encode even the slashes of a key, and others nothing. Only the characters of the
+ * store's own keys are decoded, so another program's key stays recognizable by its "%".
+ */
+static void decode_key(char *key, const char *text)
+{
+	for (; *text; text++, key++) {
+		char byte = 0;
+
+		if (*text == '%' && strspn(text + 1, "0123456789ABCDEFabcdef") >= 2)
+			byte = (char)strtol((char[]){ text[1], text[2], '\0' }, NULL, 16);
+		*key = *text;
+		if (byte && strchr(KB_S3_KEY_CHARACTERS, byte)) {
+			*key = byte;
+			text += 2;
+		}
+	}
+	*key = '\0';
+}
+
 static const char *take_listed(void *arg, const char *path, const char *text)
 {
 	static const char root[] = "/ListBucketResult";
@@ -83,7 +104,7 @@ static const char *take_listed(void *arg, const char *path, const char *text)
 	if ((size_t)(name - path) != strlen(root) || strncmp(path, root, strlen(root)))
 		return "it is another kind of document";
 	if (!strcmp(name, "/Contents/Key"))
-		strcpy(p->key, text);
+		decode_key(p->key, text);
 	else if (!strcmp(name, "/Contents/Size"))
 		p->size = parse_size(text);
 	else if (!strcmp(name, "/Contents/LastModified"))
