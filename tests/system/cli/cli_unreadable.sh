@@ -59,8 +59,8 @@ check_equal "a transaction may end in a later segment" \
 	"$(kbroker log dump --format '%o,' "$T_DIR"/rolls-0/00000000000000000000.log 2>&1)" "0,"
 cp "$T_DIR"/rolls-0/00000000000000000000.log "$T_TMP/cut.log"
 truncate -s 5000 "$T_TMP/cut.log"
-dump "$T_TMP/cut.log" --uncommitted
-check "what cannot be read is not left out without a word" grep -q "warning: .*incomplete" "$T_TMP/err"
+check_fails "an export that leaves out what it cannot read fails" "warning: .*incomplete" \
+	kbroker log dump --format '%s,' "$T_TMP/cut.log" --uncommitted
 
 # --- partitions that a group has not touched ---
 topic_create wide --partitions 4

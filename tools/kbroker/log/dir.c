@@ -256,14 +256,16 @@ static bool falls_short(const struct kb_logdir *dir)
 	return end < markers->required;
 }
 
-/** kb_logdir_warn() - warn if a start cannot restore the log from the journal */
-void kb_logdir_warn(const struct kb_logdir *dir)
+/** kb_logdir_warn() - warn and return true if a start cannot restore the log from the journal */
+bool kb_logdir_warn(const struct kb_logdir *dir)
 {
-	if (dir->markers.problem || falls_short(dir))
-		kb_warn_hint("copy journal.0 and journal.1 together with a partition's directory; "
-			     "or run 'kbroker log check'",
-			     "%s may lack acknowledged records: %s", dir->path,
-			     dir->markers.problem ?: "the journal shows that it was longer");
+	if (!dir->markers.problem && !falls_short(dir))
+		return false;
+	kb_warn_hint("copy journal.0 and journal.1 together with a partition's directory; "
+		     "or run 'kbroker log check'",
+		     "%s may lack acknowledged records: %s", dir->path,
+		     dir->markers.problem ?: "the journal shows that it was longer");
+	return true;
 }
 
 void kb_logdir_release(struct kb_logdir *dir)

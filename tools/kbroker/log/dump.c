@@ -29,6 +29,7 @@
  * @left: batches still to be shown (--count)
  * @walk: walker, with its buffers
  * @committed: with --format: the transactions of the log
+ * @incomplete: a warning has said that records may be wrong or missing
  */
 struct dump {
 	struct kb_json js;
@@ -40,6 +41,7 @@ struct dump {
 	int64_t left;
 	struct kb_batch_walk walk;
 	struct kb_committed committed;
+	bool incomplete;
 };
 
 static void flags_text(const struct kbr_batch *b, bool crc_ok, char *buf, size_t size)
@@ -229,8 +231,9 @@ static void record_line(const struct kb_rec *rec)
 }
 
 /* The output of --format has no room for remarks. */
-static void warn_damage(const struct kb_seg *seg, const char *what)
+static void warn_damage(struct dump *d, const struct kb_seg *seg, const char *what)
 {
+	d->incomplete = true;
 	kb_warn_hint("run 'kbroker log check', or use another replica",
 		     "%s has %s at position %lld: records may be wrong or missing", seg->path, what,
 		     (long long)seg->pos);
@@ -276,7 +279,7 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 		if (kb.json)
 			kb_json_string(&d->js, "records_error", strerror(-ret));
 		else if (d->format)
-			warn_damage(seg, "records that cannot be read");
+			warn_damage(d, seg, "records that cannot be read");
 		else
 			printf("    (cannot read the records: %s)\n", strerror(-ret));
 	}
@@ -317,7 +320,7 @@ static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, i
 		else if (!d->format)
 			batch_line(seg, crc_ok);
 		else if (!crc_ok)
-			warn_damage(seg, "a wrong checksum");
+			warn_damage(d, seg, "a wrong checksum");
 		if (is_shown(d, seg))
 			dump_records(d, seg, topic, partition);
 		if (kb.json)
@@ -333,7 +336,7 @@ static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, i
 		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg->pos,
 		       kb_seg_end_text(seg->end), (long long)(seg->size - seg->pos));
 	} else if (!ret && (seg->end == KB_SEG_CUT || seg->end == KB_SEG_BAD)) {
-		warn_damage(seg, seg->end == KB_SEG_CUT ? "an incomplete batch" :
+		warn_damage(d, seg, seg->end == KB_SEG_CUT ? "an incomplete batch" :
 			    "a malformed batch");
 	}
 	if (ret < 0)
@@ -351,7 +354,7 @@ static int dump_lone_segment(struct dump *d, const char *path)
 	int ret;
 
 	kb_logdir_open_around(path, &dir);
-	kb_logdir_warn(&dir);
+	d->incomplete |= kb_logdir_warn(&dir);
 	ret = kb_seg_open(&dir, path, &seg) ?: dump_batches(d, &seg, "", -1);
 	kb_logdir_release(&dir);
 	return ret;
@@ -631,7 +634,7 @@ static int dump_dir(struct dump *d, const char *path)
 	ret = kb_logdir_open(path, &dir);
 	if (ret != KB_OK)
 		return ret;
-	kb_logdir_warn(&dir);
+	d->incomplete |= kb_logdir_warn(&dir);
 	if (!dir.segments_count) {
 		kb_logdir_release(&dir);
 		return kb_fail(ENOENT, "a partition directory is BROKER-DIRECTORY/TOPIC-PARTITION",
@@ -768,6 +771,8 @@ int kb_log_dump(int argc, char **argv)
 			     "--uncommitted prints them",
 			     (unsigned long long)d.committed.open,
 			     d.committed.open == 1 ? "" : "s");
+	if (ret == KB_OK && d.incomplete && d.format && !kb.json)
+		ret = kb_fail(EBADMSG, NULL, "the printed records may be wrong or incomplete");
 	kb_committed_release(&d.committed);
 	free(d.walk.headers);
 	kb_format_free(d.format);
