@@ -46,7 +46,7 @@ struct kbr_handle_counts {
 
 /**
  * struct kbr_topic_mishaps - losses of records that their writers may not have noticed
- * @pipe_error: negative errno of the last .pipe device that was closed after a failure; 0 none
+ * @pipe_error: negative errno of the last failed close() of a device; 0 none
  * @pipe_ms: monotonic time of that close
  * @expired: number of records that were older than retention.ms when they were appended
  * @expired_ms: monotonic time of the last such append

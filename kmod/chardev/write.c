@@ -274,7 +274,6 @@ static int kbr_open_close_line(struct kbr_open *open)
  */
 static int kbr_open_close_pipe(struct kbr_open *open, int err)
 {
-	struct kbr_topic *topic = kbr_open_topic(open);
 	int known = READ_ONCE(open->writer.broken), ret;
 
 	kbr_writer_fail(&open->writer, err);
@@ -282,14 +281,20 @@ static int kbr_open_close_pipe(struct kbr_open *open, int err)
 	err = known ?: err ?: ret;
 	if (err)
 		kbr_open_fail_txn(open, err);
-	if (err && err != -EINTR && !xchg(&open->writer.logged, true)) {
-		WRITE_ONCE(topic->mishaps.pipe_ms, kbr_clock_mono_ms());
-		WRITE_ONCE(topic->mishaps.pipe_error, err);
-		pr_warn_ratelimited("%s: %s: process %d closed a .pipe device after a failure (%pe); its last records may be missing\n",
-				    topic->broker->name, topic->name, task_tgid_nr(current),
-				    ERR_PTR(err));
-	}
 	return err;
+}
+
+/* A shell ignores the result of close(), so the kernel log and "kbroker top" show its failure. */
+static void kbr_open_report_close(struct kbr_open *open, int err)
+{
+	struct kbr_topic *topic = kbr_open_topic(open);
+
+	if (!err || err == -EINTR || xchg(&open->writer.logged, true))
+		return;
+	WRITE_ONCE(topic->mishaps.pipe_ms, kbr_clock_mono_ms());
+	WRITE_ONCE(topic->mishaps.pipe_error, err);
+	pr_warn_ratelimited("%s: %s: process %d closed a device after a failure (%pe); its last records may be missing\n",
+			    topic->broker->name, topic->name, task_tgid_nr(current), ERR_PTR(err));
 }
 
 /*
@@ -314,6 +319,7 @@ int kbr_chardev_flush(struct file *file, fl_owner_t id)
 	err = line ? kbr_open_close_line(open) : 0;
 	if (open->writer.pipe)
 		err = kbr_open_close_pipe(open, err);
+	kbr_open_report_close(open, err);
 	kbr_open_exit(open);
 	return err;
 }

@@ -1322,8 +1322,8 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          The errno of the last .pipe device of the topic that was closed on this
-          broker after a failure; absent if there was none since the broker started.
+          The errno of the last failed close() of one of the topic's devices on this
+          broker; absent if there was none since the broker started.
       -
         name: pipe-error-age-ms
         type: u64

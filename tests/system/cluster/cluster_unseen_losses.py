@@ -52,8 +52,9 @@ def known_cut(node):
 
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--replication-factor", "3")
-    nodes[0].run("topic", "create", "brief", "--partitions", "3", "--replication-factor", "3",
-                 "--config", "delivery.timeout.ms=3000")
+    for name in "brief", "plain":
+        nodes[0].run("topic", "create", name, "--partitions", "3", "--replication-factor", "3",
+                     "--config", "delivery.timeout.ms=3000")
     whole(nodes, "t")
     holds(nodes)
     leader = leader_of(nodes, "t", 0)
@@ -62,20 +63,21 @@ def main(nodes):
     equal("only the leader reports old records, although a follower took them",
           reporters(nodes, "records_too_old"), [leader])
 
-    script = f"{{ echo a; echo >&2; read -r _; echo b; }} >/dev/{follower.name}/t/0.pipe"
+    script = ("{ printf text >&3; echo a; echo >&2; read -r _; echo b; } "
+              f">/dev/{follower.name}/t/0.pipe 3>/dev/{follower.name}/plain/0")
     with subprocess.Popen(("bash", "-c", script), stdin=subprocess.PIPE,
                           stderr=subprocess.PIPE) as shell:
         shell.stderr.readline()
         follower.link("down")
         shell.communicate(b"\n")
     equal("a shell on a node that is cut off sees no error", shell.returncode, 0)
-    equal("top on that node reports the failure", reporters([follower], "pipe_failed"),
-          [follower.id])
+    equal("top on that node reports the .pipe, and the line without a newline",
+          reporters([follower], "pipe_failed"), [follower.id] * 2)
     known_cut(follower)
     follower.link("up")
     whole(nodes, "t")
-    equal("also when the node is back, for both topics", reporters(nodes, "pipe_failed"),
-          [follower.id] * 2)
+    equal("also when the node is back, for all three topics", reporters(nodes, "pipe_failed"),
+          [follower.id] * 3)
 
 
 run(main)

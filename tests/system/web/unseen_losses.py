@@ -107,7 +107,7 @@ def other_views():
     with Monitor() as monitor:
         equal("the metrics have them", [kind for kind, _ in monitor.kinds() if kind in (OLD, PIPE)],
               [PIPE, OLD, OLD])
-        say("error: A .pipe device of topic small" in monitor.notices(), "and so has the page")
+        say("error: A device of topic small" in monitor.notices(), "and so has the page")
 
 
 def ageing():

@@ -202,7 +202,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A .pipe device on {{ $labels.instance }} has failed, and may have lost records"
+          summary: "A device on {{ $labels.instance }} has failed, and may have lost records"
           description: "kbroker top names the topic. Write the missing records again."
       - alert: KbrokerRecordsTooOld
         expr: max by (job, instance) (kbroker_findings{kind="records_too_old"})

@@ -441,15 +441,15 @@ static void check_pipes(struct kb_watch *watch)
 			continue;
 		add(watch, "pipe_failed",
 		    topic->pipe_age_ms > APPEND_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
-		    kb_strdup(KERNEL_LOG), "A .pipe device of topic %s failed %s ago: %s. %s %s",
+		    kb_strdup(KERNEL_LOG), "A device of topic %s failed %s ago: %s. %s %s",
 		    topic->name, kb_human_span(topic->pipe_age_ms, span),
 		    kb_errno_cause(-(int)topic->pipe_error),
 		    "Its last records may be missing: write them again.",
-		    "A shell notices such a failure only if it writes through cat.");
+		    "A shell ignores a failed close(), but cp and tee report it.");
 	}
 	if (failed > NAMED_MAX)
 		add(watch, "pipe_failed", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
-		    "A .pipe device has failed in %zu more topics.", failed - NAMED_MAX);
+		    "A device has failed in %zu more topics.", failed - NAMED_MAX);
 }
 
 /* The warning ends early once the topic's configs would keep such records. */

@@ -101,7 +101,7 @@ struct kb_snap_part {
  * @held: it has the config retention.hold.groups
  * @copy_disabled: it is tiered, and has remote.log.copy.disable=true
  * @hold: its retention, with the groups that it waits for; only if @held or @expired is set
- * @pipe_error: errno of the last .pipe device that was closed after a failure, 0 none
+ * @pipe_error: errno of the last failed close() of a device, 0 none
  * @pipe_age_ms: time since that close
  * @expired: records that were older than its retention.ms when they arrived
  * @expired_age_ms: time since the last of them arrived
