@@ -388,7 +388,7 @@ static int kbr_reader_pass_loss(struct kbr_open *open, unsigned int index, s64 s
 	    kbr_snapshot_excludes(&open->reader, index, position))
 		return 0;
 	WRITE_ONCE(open->handle.lost, open->handle.lost + (start - position));
-	if (!begun || (!sp && open->handle.format == KBROKER_FORMAT_LINES))
+	if (!begun)
 		return 0;
 	open->reader.overtaken = true;
 	return -EPIPE;

@@ -304,8 +304,10 @@ static void kbr_chardev_test_overtaken(struct kunit *test)
 	mutex_unlock(&sought->reader.lock);
 
 	KUNIT_ASSERT_EQ(test, kbr_test_delete_records(ct->tb, "t", 0, 4), 0);
-	/* the line that was begun, then what is there; 1 to 3 are missing */
-	kbr_chardev_test_expect(test, ct, "ue 0\nvalue 4\nvalue 5\n");
+	/* the line that was begun, the error, then what is there; 1 to 3 are missing */
+	kbr_chardev_test_expect(test, ct, "ue 0\n");
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_read(ct, ct->open, 4000), -EPIPE);
+	kbr_chardev_test_expect(test, ct, "value 4\nvalue 5\n");
 	KUNIT_EXPECT_EQ(test, ct->open->handle.lost, 3);
 
 	KUNIT_EXPECT_EQ(test, kbr_chardev_test_read(ct, record, 4000), -EPIPE);

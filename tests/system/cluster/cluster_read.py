@@ -193,10 +193,14 @@ def overtaken(one, two):
         except BrokenPipeError:
             return True
     equal("retention overtakes", comes_true(told), True)
-    data = b""
+    data, errors = b"", 0
     while not data.endswith(b"g\n"):
-        data += os.read(lines, 100)
+        try:
+            data += os.read(lines, 100)
+        except BrokenPipeError:
+            errors += 1
     say(b"d\ne\nf\ng\n" in data, "lines go on behind the gap")
+    equal("after one error, if any were missed", errors, min(info(lines)["lost"], 1))
     equal("what was lost is counted", info(lines)["lost"] + len(data.splitlines()), 7)
     for fd in (lines, records, fresh):
         os.close(fd)

@@ -160,7 +160,8 @@ def retention():
     os.lseek(sought, 5, os.SEEK_SET)
     kbroker("partition", "delete-records", "s4", "0", "--offset", "12")
     say(comes_true(lambda: position(fresh)["log_start"] == 12), "P9: delete-records moves the log start")
-    equal("P9: lines just go on there", os.read(opens["lines"], 3), b"12\n")
+    fails("P9: lines: EPIPE first", errno.EPIPE, os.read, opens["lines"], 3)
+    equal("P9: then they go on", os.read(opens["lines"], 3), b"12\n")
     equal("P9: the loss is counted", info(opens["lines"])["lost"], 11)
     fd = opens["records"]
     equal("P13: NEXT does not take the EPIPE away", next_(fd)[1], 12)
@@ -170,7 +171,8 @@ def retention():
     fd = opens["batches"]
     fails("P9: batches: EPIPE first", errno.EPIPE, os.read, fd, 4096)
     say(parse_batches(os.read(fd, 4096))[0][0] == 12, "P9: then they go on")
-    equal("P11: a line that was read in part is finished first", os.read(partly, 4), b"\n12\n")
+    equal("P11: a line that was read in part is finished first", os.read(partly, 4), b"\n")
+    fails("P11: the EPIPE follows it", errno.EPIPE, os.read, partly, 4)
     equal("P10: an open that has not read begins at the log start", parse_record(os.read(fresh, 4096))["offset"], 12)
     equal("P10: and lost nothing", info(fresh)["lost"], 0)
     equal("P10: nor is one that was only moved told", parse_record(os.read(sought, 4096))["offset"], 12)
