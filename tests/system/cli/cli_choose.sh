@@ -75,6 +75,10 @@ check_equal "a value follows its tombstones at once" "$(get strays --latest -k b
 	echo late:
 } | kbroker produce strays -K : -Z
 check_equal "a running command finds new values" "$(keys strays | grep -c late)" 0
+for p in 0 1 2 3; do put strays "apart:1" -p $p; done
+unshare --net kbroker produce strays -K : -Z <<<apart: 2>"$T_TMP/apart"
+check "a command that cannot read the policy says so" grep -q 'cannot read cleanup' "$T_TMP/apart"
+check_equal "and deletes the key everywhere" "$(keys strays | grep -c apart)" 0
 
 topic_create many --partitions 1
 seq 3000 | sed 's/.*/same:&/' | kbroker produce many -K : -z lz4

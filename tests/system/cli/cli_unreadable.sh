@@ -90,13 +90,20 @@ done
 check_equal "each group has its own age" \
 	"$(hours at0) $(hours at10) $(hours at499) $(hours at500)" "49 6 6 0"
 topic_create late --partitions 2
+topic_create held --partitions 1 --config retention.hold.groups=untouched \
+	--config retention.ms=1h
 for age in -49h -6h -1s; do
+	stamped held 10 $age
 	seq 10 | kbroker produce late --partition 1 --timestamp=$age
 done
 kbroker group reset-offsets untouched --topic late:0 --to-latest >/dev/null
 kbroker partition delete-records late 1 --offset 10 >/dev/null
 check_equal "without an offset it is that of the log start" "$(hours untouched)" 6
+kbroker partition delete-records held --offset 10 >/dev/null
 kbroker broker stop
 kbroker broker start --dir "$T_DIR"
+# top lists all partitions, which reads no other log start from the disk.
+is_held() { kbroker top --json --count 1 | grep -q 'Topic held is held .* is 6.0 h old'; }
+check "top has the exact age of a held topic's first record" comes_true 5 is_held
 check_equal "both are known after a start" "$(hours at499) $(hours untouched)" "6 6"
 done_testing

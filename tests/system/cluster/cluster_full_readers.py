@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""A full disk stops a node's replicas. Nothing takes their ends for those of the partitions."""
+"""A full disk or a failed link stops a node's replicas. Nothing takes their ends for those of the
+partitions."""
 import json
 import os
 import subprocess
 
 from cluster_nodes import Node, metadata, run, whole
 from cluster_queues import OFFSETS, dev, place
-from device_lib import share
+from device_lib import drain, share
 from library_lib import Reader
+from network import ip
 from queue_lib import put
 from tap import equal, say
-from waits import comes_true
+from waits import comes_true, wait_for
 
 # It does not fit in what a full file system has left.
 BULKY = b"x" * 50000
@@ -44,6 +46,30 @@ def shares(members):
 
 def txn_leaders(node):
     return [leader for leader, _ in metadata(node, [TXNS]).values()]
+
+
+def failed_link(nodes):
+    """Only the leader and one follower cannot reach each other."""
+    one, two, three = nodes
+
+    def routes(verb):
+        for node, other in (two, three), (three, two):
+            ip("-n", node.net, "route", verb, "blackhole", other.address)
+
+    one.run("group", "reset-offsets", "link", "--topic", "t", "--to-latest")
+    pair = [os.open(f"{dev(node)}/t/@link", os.O_RDONLY | os.O_NONBLOCK) for node in (one, three)]
+    wait_for(lambda: shares(pair) == [1, 1])
+    routes("add")
+    for index in 0, 1:
+        put("t", b"cut", partition=index, dev=dev(two))
+    say(comes_true(lambda: shares(pair) == [2, 0], 60),
+        "after a link has failed, the node that reaches the leader gets the group's partitions",
+        shares(pair))
+    equal("and their records", drain(pair[0]), b"cut\n" * 2)
+    routes("del")
+    say(comes_true(lambda: shares(pair) == [1, 1]), "with the link they share the group again")
+    for fd in pair:
+        os.close(fd)
 
 
 def main(nodes):
@@ -96,6 +122,7 @@ def main(nodes):
     equal("the node has transactions again", attempt(one, "transaction", "run", "true").stderr, "")
     for fd in pair:
         os.close(fd)
+    failed_link(nodes)
 
 
 Node.configs = ("offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=3")

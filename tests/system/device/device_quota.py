@@ -14,8 +14,11 @@ import time
 
 from clock_lib import at_most
 from device_lib import DEV, DIR, Thread, fails, kbroker, lines_of, run, share, topic
+from queue_lib import numbered, put
 from tap import equal, say
+from transform_lib import drain, outputs, values
 from waits import comes_true
+from work_lib import ends, says
 
 MOUNT = tempfile.mkdtemp(prefix="cgroup-", dir="/run")
 LINE = b"x" * 9999 + b"\n"
@@ -238,6 +241,22 @@ def programs():
                   24 * len(LINE) + 5)
 
 
+def transform():
+    """Its first batch has 100 records. Later ones grow only if they can be written in time."""
+    topic("paced")
+    outputs("paced")
+    put("paced", *numbered(600))
+    with quota("/q", WRITE, 1):
+        with open(f"{DEV}/paced.dead/0", "wb") as debt:
+            debt.write(LINE)
+        paced = drain("paced", "-q --allow-stderr", 'all=$(cat); echo "$all"; '
+                      'echo "$all" | wc -l >&2')
+        say(says(paced, "a quota delays partition 0"), "a transform says why its write waits")
+    sizes = list(map(int, ends("it ends without the quota", paced, 0).split()))
+    say(sizes[0] <= 102, "its next batch has not grown, apart from the sentinel", sizes)
+    equal("and each record is there once", values("paced.out"), numbered(600))
+
+
 def restart():
     fd = os.open(topic("again"), os.O_WRONLY | NONBLOCK)
     with quota("/q", WRITE, 1), select.epoll() as poller:
@@ -255,7 +274,8 @@ def restart():
 def main():
     subprocess.run(("mount", "-t", "cgroup2", "none", MOUNT), check=True)
     try:
-        for test in command, rates, cgroups, sleeping, polling, splicing, group, programs, restart:
+        for test in (command, rates, cgroups, sleeping, polling, splicing, group, programs,
+                     transform, restart):
             test()
     finally:
         enter("/")

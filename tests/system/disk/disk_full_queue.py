@@ -97,6 +97,21 @@ def transform():
     say(size < 19 * 10**6, "and little aborted output", size)
 
 
+def frozen():
+    """The batch has no output, so only its commit needs the disk."""
+    topic("y")
+    outputs("y")
+    put("y", b"a")
+    copy = drain("y", "--batch-records 1",
+                 f"cat >/dev/null; fsfreeze --freeze {DISK}")
+    try:
+        say(says(copy, "waiting for the transaction on topic y.out: a disk"),
+            "a transform says why its commit waits")
+    finally:
+        subprocess.run(("fsfreeze", "--unfreeze", DISK), check=True)
+    ends("and continues with the disk", copy, 0)
+
+
 def main():
     kbroker("broker", "stop")
     os.makedirs(DISK)
@@ -113,6 +128,7 @@ def main():
         with_reserve()
         without_reserve()
         transform()
+        frozen()
     finally:
         command("broker", "stop")
         subprocess.run(("umount", DISK), check=True)

@@ -98,12 +98,17 @@ def apaches_file():
               [*map(configs(broker).get, names)], ["3", "-1", "90"])
         say("KAFKA_OFFSETS_RETENTION_MINUTES is about keeping records" in broker.said(),
             "which causes a warning", broker.said())
-    file.write_text("listeners=PLAINTEXT://127.0.0.1:9092\nallow.everyone.if.no.acl.found=false\n")
+    file.write_text("listeners=PLAINTEXT://127.0.0.1:9092\nallow.everyone.if.no.acl.found=false\n"
+                    "unclean.leader.election.enable=false\nlog.flush.policy=sync\n")
     with Broker("-d", "mounted", "-c", file, env=env({
+            "UNCLEAN_LEADER_ELECTION_ENABLE": "true", "LOG_FLUSH_POLICY": "async",
             "LISTENERS": "PLAINTEXT://:9093", "ALLOW_EVERYONE_IF_NO_ACL_FOUND": "true"})) as broker:
         equal("nor do they replace its listeners or its security",
               [configs(broker).get("allow.everyone.if.no.acl.found"), is_open(9092), is_open(9093)],
               ["false", True, False])
+        equal("or turn on unclean elections or asynchronous flushes",
+              [*map(configs(broker).get, ("unclean.leader.election.enable", "log.flush.policy"))],
+              ["false", "sync"])
 
 
 def confluent():
