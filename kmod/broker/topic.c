@@ -12,6 +12,7 @@
 #include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/topic.h"
+#include "codec/dead_letter.h"
 #include "control/config_set.h"
 
 int kbr_topic_name_check(const char *name, struct kbr_refusal *why)
@@ -58,6 +59,10 @@ int kbr_topic_configure(struct kbr_topic_config *config, const char *name,
 
 	if (!strcmp(name, KBR_OFFSETS_TOPIC))
 		config->log.compact = true;
+	/* Dead letters expire only if their own topic says so. */
+	if ((config->dead_source || str_has_prefix(name, KBR_DEAD_PREFIX)) &&
+	    !kbr_config_set_get(set, "retention.ms"))
+		config->log.retention_ms = -1;
 	return err;
 }
 

@@ -7,6 +7,8 @@
 #include "codec/record.h"
 #include "codec/wire.h"
 
+/* The prefix of the default names of dead letter topics */
+#define KBR_DEAD_PREFIX		"dlq."
 /* The prefix of the headers that the broker adds to a dead letter */
 #define KBR_DEAD_LETTER_HEADER	"__dlq.errors."
 /* The header "message" of a job whose record no replica can read */
@@ -22,7 +24,7 @@
  * @topic: its topic
  * @partition: its partition
  * @group: the share group
- * @deliveries: how often it was delivered
+ * @deliveries: how often it was delivered; 0 if its time was too far ahead
  * @rejected: true if a worker rejected the job, false if the job reached the delivery limit
  * @damaged: no replica can read the job's record
  * @failed_ms: the time of the job's last failure

@@ -19,6 +19,7 @@ struct kbr_produce;
 struct kbr_refusal;
 struct kbr_replicas;
 struct kbr_share_served;
+struct kbr_topic_change;
 struct kbr_topic_params;
 struct kbr_txn_marker;
 
@@ -30,6 +31,7 @@ struct kbr_txn_marker;
  * @leader_changed: a partition may have another leader, or no replica here
  * @replicas_free: the replica state of a partition is freed
  * @create_topic: create one of the broker's own topics, as kbr_topic_create() does
+ * @alter_topic: change the configs and rights of a dead-letter topic, as kbr_topic_alter() does
  * @group_ended: this broker no longer coordinates a group
  * @may_end_txn: may a transaction marker be appended to a partition of an internal topic?
  * @txn_ended: such a marker was appended; the last argument has its offset
@@ -47,6 +49,9 @@ struct kbr_hooks {
 	void (*replicas_free)(struct kbr_replicas *reps);
 	int (*create_topic)(struct kbr_broker *broker, struct kbr_topic_params *params, u32 *op_id,
 			    struct kbr_refusal *why);
+	int (*alter_topic)(struct kbr_broker *broker, const char *name,
+			   const struct kbr_topic_change *change, u32 *op_id,
+			   struct kbr_refusal *why);
 	void (*group_ended)(struct kbr_group *group);
 	bool (*may_end_txn)(const struct kbr_partition *part);
 	void (*txn_ended)(struct kbr_partition *part, const struct kbr_txn_marker *marker,

@@ -26,7 +26,7 @@ struct kbr_config_set;
 #define KBR_SHARE_QUEUE		BIT(0)
 /* Per-topic flag: a process that may create topics has opened the queue device. */
 #define KBR_SHARE_MAY_CREATE	BIT(1)
-/* Per-topic flag: the topic's owner has opened the queue device. */
+/* Per-topic flag that stored groups may have. It has no effect. */
 #define KBR_SHARE_OWNER		BIT(2)
 #define KBR_SHARE_OPENERS	(KBR_SHARE_MAY_CREATE | KBR_SHARE_OWNER)
 
@@ -51,7 +51,7 @@ enum kbr_share_reset { KBR_SHARE_LATEST, KBR_SHARE_EARLIEST, KBR_SHARE_BY_DURATI
  * @renew: share.renew.acknowledge.enable
  * @dead_copy: errors.deadletterqueue.copy.record.enable
  * @dead_create: errors.deadletterqueue.auto.create.topics.enable
- * @dead_owner: @dead_create is only the limited right of the topic's owner
+ * @dead_limited: no administrator has asked for @dead_create, so the number of topics is limited
  * @dead_topic: errors.deadletterqueue.topic.name; "": dlq.TOPIC.GROUP
  */
 struct kbr_group_config {
@@ -72,7 +72,7 @@ struct kbr_group_config {
 	bool renew;
 	bool dead_copy;
 	bool dead_create;
-	bool dead_owner;
+	bool dead_limited;
 	char dead_topic[KBR_TOPIC_NAME_MAX + 1];
 };
 

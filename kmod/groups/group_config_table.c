@@ -26,26 +26,27 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", KBR_CONFIG_U32,
 	  GROUP(consumer_session_ms), 1, INT_MAX },
 	/*
-	 * Whether the dead-letter topic is created automatically if it does not exist.
-	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics,
-	 * or by its owner
-	 * Kafka: a config of the cluster.
+	 * Whether the dead-letter topic is created automatically if it does not exist. Setting this
+	 * to ``true`` also lifts the limit of 64 such topics for one topic of jobs.
+	 * Kafka: a config of the cluster, and ``false`` by default.
 	 */
-	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_create) },
+	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL,
+	  GROUP(dead_create), .initial = 1 },
 	/*
 	 * Whether a dead letter contains the key, value and headers of its job. If ``false``, it
 	 * only identifies the record that failed.
-	 * Default: ``true`` for queues, otherwise ``false``
+	 * Default: ``true``, except for a group of Kafka's clients that names a dead-letter topic
 	 * Kafka: never copies the headers.
 	 */
-	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_copy) },
+	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_copy),
+	  .initial = 1 },
 	/*
 	 * Whether a job that is rejected, or has reached the delivery limit, is written to the
 	 * dead-letter topic. If ``false``, the job is dropped.
-	 * Default: ``true`` for queues and for groups that name a dead-letter topic
 	 * Kafka: has no such config.
 	 */
-	{ "errors.deadletterqueue.enable", NULL, KBR_CONFIG_BOOL, GROUP(rules.dead_letters) },
+	{ "errors.deadletterqueue.enable", NULL, KBR_CONFIG_BOOL, GROUP(rules.dead_letters),
+	  .initial = 1 },
 	/*
 	 * The topic for dead letters. If this is empty, they go to ``dlq.TOPIC.GROUP``.
 	 * Values: empty, or the name of a topic that does not begin with ``__``
@@ -61,12 +62,12 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, GROUP(reset), .words = { "latest", "earliest" } },
 	/*
 	 * The maximum delay that the ``__kbroker.deliver.at`` header can impose on a job. If the
-	 * header's time is further in the future, the job waits only this long from when the group
-	 * reaches it, unless its time is within the limit by then. With 0, the header is ignored.
+	 * header's time is further in the future, the job becomes a dead letter when the group
+	 * reaches it. With 0, the header is ignored.
 	 * Kafka: has no such config, and ignores the header.
 	 */
 	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, GROUP(delay_max_ms),
-	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX },
+	  0, KBR_SHARE_DELAY_MS_MAX, KBR_SHARE_DELAY_MS_MAX },
 	/*
 	 * The maximum number of delivery attempts for a job.
 	 * Kafka: 2 to 25.
@@ -92,16 +93,15 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 */
 	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered) },
 	/*
-	 * The maximum number of jobs in a partition that are held by workers or are waiting to be
-	 * written to the dead-letter topic.
+	 * The maximum number of jobs in a partition that are held by workers.
 	 * Kafka: also counts the finished jobs between them.
 	 */
 	{ "share.partition.max.record.locks", "group.share.partition.max.record.locks", KBR_CONFIG_U32,
 	  GROUP(jobs_max), 1, KBR_SHARE_JOBS_MAX },
 	/*
 	 * The maximum number of jobs in a partition that are waiting for their delivery time, for
-	 * an earlier job with the same key, or for a retry. At the limit, the group reads no
-	 * further in the partition.
+	 * an earlier job with the same key, for a retry, or for their dead letter. At the limit,
+	 * the group reads no further in the partition.
 	 * Unit: jobs
 	 * Kafka: has no such config.
 	 */
@@ -307,13 +307,10 @@ static void kbr_group_config_default(struct kbr_group_config *config, const stru
 		value.number = range ? READ_ONCE(range->value) : kbr_group_configs[i].initial;
 		kbr_config_store(&kbr_group_configs[i], config, &value);
 	}
-	config->dead_create = flags & KBR_SHARE_MAY_CREATE;
 	if (flags & KBR_SHARE_QUEUE) {
 		config->reset = KBR_SHARE_EARLIEST;
 		config->committed = true;
 		config->rules.backoff_ms = KBR_QUEUE_BACKOFF_MS;
-		config->rules.dead_letters = true;
-		config->dead_copy = true;
 	}
 }
 
@@ -339,11 +336,12 @@ static void kbr_group_config_fill(struct kbr_group_config *config,
 			value.number = clamp_t(s64, value.number, READ_ONCE(range->min), READ_ONCE(range->max));
 		kbr_config_store(def, config, &value);
 	}
-	if (config->dead_topic[0] && !kbr_config_set_get(set, "errors.deadletterqueue.enable"))
-		config->rules.dead_letters = true;
-	config->dead_owner = (flags & KBR_SHARE_OPENERS) == KBR_SHARE_OWNER && !config->dead_topic[0] &&
-			     !kbr_config_set_get(set, "errors.deadletterqueue.auto.create.topics.enable");
-	config->dead_create |= config->dead_owner;
+	/* With Kafka's rules, the readers of a named topic get the records only on request. */
+	if (config->dead_topic[0] && !(flags & KBR_SHARE_QUEUE) &&
+	    !kbr_config_set_get(set, "errors.deadletterqueue.copy.record.enable"))
+		config->dead_copy = false;
+	config->dead_limited = !(flags & KBR_SHARE_MAY_CREATE) && !config->dead_topic[0] &&
+		!kbr_config_set_get(set, "errors.deadletterqueue.auto.create.topics.enable");
 }
 
 void kbr_group_config_apply(struct kbr_group_config *config, const struct kbr_broker_config *broker,

@@ -554,8 +554,7 @@ static int kbr_nl_queue_fill(struct sk_buff *skb, void *obj)
 		if (entry->figures[i] >= 0)
 			err = kbr_nl_put_u64(skb, KBR_FIGURE_FIRST + i, entry->figures[i]);
 	return err ?: kbr_nl_put_u64(skb, KBROKER_A_QUEUE_DEFAULTS,
-				     (entry->flags & ~KBR_SHARE_OWNER) |
-				     (config.dead_owner ? KBR_SHARE_MAY_CREATE : 0));
+				     (entry->flags & KBR_SHARE_QUEUE) | KBR_SHARE_MAY_CREATE);
 }
 
 static void kbr_nl_view_get_queue(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)

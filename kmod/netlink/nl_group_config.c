@@ -71,7 +71,7 @@ int kbroker_nl_group_config_get_doit(struct sk_buff *skb, struct genl_info *info
 
 	nla_strscpy(group.name, info->attrs[KBROKER_A_GROUP_CONFIG_GROUP], sizeof(group.name));
 	err = kbr_nl_group_config_check(group.broker, info->extack) ?: kbr_nl_group_config_load(&group) ?:
-	      kbr_nl_group_config_resolve(&group, KBR_SHARE_QUEUE | KBR_SHARE_MAY_CREATE, &group.queue) ?:
+	      kbr_nl_group_config_resolve(&group, KBR_SHARE_QUEUE, &group.queue) ?:
 	      kbr_nl_group_config_resolve(&group, 0, &group.kafka) ?:
 	      kbr_nl_reply(info, kbr_nl_group_config_fill, &group);
 	kbr_config_set_free(&group.set);

@@ -9,6 +9,7 @@
 #include "groups/group_txn.h"
 #include "ops/broker_ops.h"
 #include "ops/losses.h"
+#include "ops/topic_alter.h"
 #include "ops/topic_create.h"
 #include "remote/forward.h"
 #include "remote/read.h"
@@ -42,6 +43,7 @@ const struct kbr_hooks kbr_hooks = {
 	.leader_changed = kbr_hook_leader_changed,
 	.replicas_free = kbr_hook_replicas_free,
 	.create_topic = kbr_topic_create,
+	.alter_topic = kbr_topic_alter,
 	.group_ended = kbr_devgroups_end,
 	.may_end_txn = kbr_groups_may_end_txn,
 	.txn_ended = kbr_groups_txn_ended,

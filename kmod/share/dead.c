@@ -28,9 +28,12 @@
 #define KBR_DEAD_PAUSE_MS_MAX	5000
 /* How long the creation of the dead letter topic may take before it is requested again, ms */
 #define KBR_DEAD_CREATE_MS	10000
-/* A topic's owner gets this many dead letter topics. A pause in ms lets each appear before they are counted again. */
-#define KBR_DEAD_OWNER_TOPICS	8
-#define KBR_DEAD_OWNER_MS	500
+/*
+ * Any reader can start a group, so a topic gets only this many dead letter topics unless an
+ * administrator allows more. A pause in ms lets each appear before they are counted again.
+ */
+#define KBR_DEAD_TOPICS_MAX	64
+#define KBR_DEAD_TOPICS_MS	500
 
 /**
  * struct kbr_dead_write - one dead letter
@@ -56,7 +59,6 @@ struct kbr_dead_write {
  * struct kbr_dead_letters - the dead letters of a partition
  * @token: kbr_share_part.token of the job table that the letters come from
  * @from: offset at which the current round continues
- * @overdue: no job below this offset is retried because its letter has failed
  * @failed: a letter of this round has failed
  * @backoff: delay before the next round
  * @why: buffer for kbr_share_part.stuck
@@ -68,7 +70,6 @@ struct kbr_dead_write {
 struct kbr_dead_letters {
 	u64 token;
 	s64 from;
-	s64 overdue;
 	bool failed;
 	struct kbr_backoff backoff;
 	char why[512];
@@ -88,8 +89,12 @@ static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
 	       (READ_ONCE(source->broker->config.acl_enabled) || source->internal ? 0700 : 0777);
 }
 
-/* Create the dead letter topic, configured to keep every letter forever, whatever the broker's defaults are. */
-static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part *sp)
+/*
+ * Add to @set the configs that keep every letter forever, whatever the broker's defaults are.
+ * Leave out those that @target, which may be NULL, sets itself.
+ */
+static int kbr_dead_topic_configs(struct kbr_broker *broker, const struct kbr_topic *target,
+				  struct kbr_config_set *set)
 {
 	static const char * const configs[][2] = {
 		{ "cleanup.policy", "delete" }, { "retention.ms", "-1" }, { "retention.bytes", "-1" },
@@ -98,49 +103,76 @@ static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part
 		{ "message.timestamp.before.max.ms", "9223372036854775807" },
 		{ "message.timestamp.after.max.ms", "9223372036854775807" },
 	};
-	struct kbr_topic *source = queue->topic;
-	struct kbr_topic_params params = {
-		.name = sp->dead->name,
-		.partitions = 1,
-		.replication_factor = clamp_t(u32, kbr_cluster_peers(source->broker), 1,
-					      READ_ONCE(source->replication_factor)),
-		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
-			   kbr_dead_topic_mode(source) },
-	};
-	int err, i;
+	int err = 0, i;
 
-	err = kbr_config_set_put(&params.configs, KBR_DEAD_SOURCE, source->name);
+	down_read(&broker->topics_sem);
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
-		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
-	if (!err)
-		kbr_hooks.create_topic(source->broker, &params, &queue->create_op, &queue->refusal);
-	kbr_config_set_free(&params.configs);
+		if (!target || !kbr_config_set_get(&target->config_set, configs[i][0]))
+			err = kbr_config_set_put(set, configs[i][0], configs[i][1]);
+	up_read(&broker->topics_sem);
+	return err;
 }
 
-/* May the owner of the queue's topic have another dead letter topic now? If the limit forbids it, note that. */
+/* Create the dead letter topic, or configure it if it exists. @guard: give it the jobs' rights. */
+static void kbr_dead_topic_set_up(struct kbr_queue *queue, struct kbr_dead_letters *dead,
+				  bool guard)
+{
+	struct kbr_topic *source = queue->topic, *target = dead->target ? dead->target->topic : NULL;
+	struct kbr_broker *broker = source->broker;
+	struct kbr_topic_params params = {
+		.name = dead->name,
+		.partitions = 1,
+		.replication_factor = clamp_t(u32, kbr_cluster_peers(broker), 1,
+					      READ_ONCE(source->replication_factor)),
+		.owner = { guard, guard, guard, READ_ONCE(source->uid), READ_ONCE(source->gid),
+			   kbr_dead_topic_mode(source) },
+	};
+	struct kbr_topic_change change = { .owner = params.owner, .partitions = -1 };
+	struct kbr_config_set *set = target ? &change.set : &params.configs;
+	int err = kbr_dead_topic_configs(broker, target, set);
+
+	if (!err && guard)
+		err = kbr_config_set_put(set, KBR_DEAD_SOURCE, source->name);
+	if (!err && target)
+		kbr_hooks.alter_topic(broker, dead->name, &change, &queue->create_op,
+				      &queue->refusal);
+	else if (!err)
+		kbr_hooks.create_topic(broker, &params, &queue->create_op, &queue->refusal);
+	kbr_config_set_free(set);
+}
+
+/* May the queue's topic have another dead letter topic now? If the limit forbids it, note that. */
 static bool kbr_dead_topic_allowed(struct kbr_queue *queue, s64 now)
 {
-	char prefix[sizeof("dlq.") + KBR_DEAD_LETTER_NAME_PART];
+	char prefix[sizeof(KBR_DEAD_PREFIX) + KBR_DEAD_LETTER_NAME_PART];
 	struct kbr_broker *broker = queue->topic->broker;
 	s64 at = atomic64_read(&broker->shares->create_at);
+	const char *name = queue->topic->name;
 	struct kbr_topic *topic;
 	u32 count = 0;
 
-	scnprintf(prefix, sizeof(prefix), "dlq.%s.", queue->topic->name);
+	/* All letters of letters share one limit, or each new topic would allow more. */
+	scnprintf(prefix, sizeof(prefix), KBR_DEAD_PREFIX "%s.",
+		  str_has_prefix(name, KBR_DEAD_PREFIX) ? "dlq" : name);
 	topic = kbr_topic_next(broker, prefix);
-	while (topic && str_has_prefix(topic->name, prefix) && ++count < KBR_DEAD_OWNER_TOPICS)
+	while (topic && str_has_prefix(topic->name, prefix) && ++count < KBR_DEAD_TOPICS_MAX)
 		topic = kbr_topic_walk_next(broker, topic);
 	kbr_topic_put(topic);
-	if (count < KBR_DEAD_OWNER_TOPICS)
-		return now >= at && atomic64_try_cmpxchg(&broker->shares->create_at, &at, now + KBR_DEAD_OWNER_MS);
+	if (count < KBR_DEAD_TOPICS_MAX)
+		return now >= at && atomic64_try_cmpxchg(&broker->shares->create_at, &at,
+							 now + KBR_DEAD_TOPICS_MS);
 	kbr_refuse(&queue->refusal, -EDQUOT, 0,
-		   "the topic's owner has %u dead-letter topics; set errors.deadletterqueue.auto.create.topics.enable",
+		   "the topic has %u dead-letter topics; set errors.deadletterqueue.auto.create.topics.enable=true",
 		   count);
 	return false;
 }
 
-/* Request the missing topic, if that is due. Returns -EAGAIN while it may be on its way, or else -ENOENT. */
-static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_share_part *sp, bool owner)
+/*
+ * Request kbr_dead_topic_set_up(), if that is due. @limited: within KBR_DEAD_TOPICS_MAX.
+ * Returns -EAGAIN while the result may be on its way, or else -ENOENT.
+ */
+static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_dead_letters *dead,
+				  bool guard, bool limited)
 {
 	struct kbr_op *op = kbr_op_lookup(queue->topic->broker->knet, queue->create_op);
 	s64 now = kbr_clock_mono_ms();
@@ -151,23 +183,34 @@ static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_share_part
 		queue->refusal = op->why;
 	if (op)
 		kbr_op_put(op);
-	if (now >= queue->create_at && (!owner || kbr_dead_topic_allowed(queue, now))) {
+	if (now >= queue->create_at && (!limited || kbr_dead_topic_allowed(queue, now))) {
 		queue->create_at = now + KBR_DEAD_CREATE_MS;
-		kbr_dead_topic_create(queue, sp);
+		kbr_dead_topic_set_up(queue, dead, guard);
 	}
-	return again || queue->refusal.text[0] ? -ENOENT : -EAGAIN;
+	return (again && !dead->target) || queue->refusal.text[0] ? -ENOENT : -EAGAIN;
 }
 
-/* Could a user read @target who cannot read @source? */
-static bool kbr_dead_topic_leaks(const struct kbr_topic *source, const struct kbr_topic *target)
+/*
+ * Check the rights of @target, which has the default name and which anybody may have created.
+ * Returns 0 if it admits only readers of @source, 1 if it needs the rights of @source first, or
+ * -EACCES if it belongs to another user or topic. Needs topics_sem.
+ */
+static int kbr_dead_topic_check(const struct kbr_topic *source, const struct kbr_topic *target)
 {
+	const char *guard = kbr_config_set_get(&target->config_set, KBR_DEAD_SOURCE);
 	umode_t mode = READ_ONCE(target->mode), allowed = kbr_dead_topic_mode(source);
 	kuid_t uid = READ_ONCE(target->uid);
 
-	if ((allowed & 0044) == 0044)
-		return false;
-	return (mode & ~allowed & 0044) || ((mode & 0044) && !gid_eq(READ_ONCE(target->gid), READ_ONCE(source->gid))) ||
-	       !(uid_eq(uid, READ_ONCE(source->uid)) || uid_eq(uid, GLOBAL_ROOT_UID));
+	if (guard && !strcmp(guard, source->name))
+		return 0;
+	if (READ_ONCE(target->config.dead_source) ||
+	    !(uid_eq(uid, READ_ONCE(source->uid)) || uid_eq(uid, GLOBAL_ROOT_UID) ||
+	      uid_eq(uid, READ_ONCE(source->broker->uid))))
+		return (allowed & 0044) == 0044 ? 0 : -EACCES;
+	/* The readers of a dead letter topic are not those of its mode alone. */
+	return READ_ONCE(source->broker->config.acl_enabled) ||
+	       READ_ONCE(source->config.dead_source) || (mode & ~allowed & 0066) ||
+	       ((mode & 0066) && !gid_eq(READ_ONCE(target->gid), READ_ONCE(source->gid)));
 }
 
 static const char *kbr_dead_reason(int err)
@@ -176,7 +219,7 @@ static const char *kbr_dead_reason(int err)
 	case -ENOENT:
 		return "it does not exist; create it, or set errors.deadletterqueue.auto.create.topics.enable";
 	case -EACCES:
-		return "its owner, group or mode allows more readers than the topic of the jobs does; try mode 0600";
+		return "it belongs to another user or topic; correct its dead.letter.source";
 	case -ELOOP:
 		return "it is the topic of the jobs";
 	case -EOPNOTSUPP:
@@ -196,31 +239,43 @@ static const char *kbr_dead_reason(int err)
 }
 
 /*
- * Set @sp->dead->target, the partition that receives the dead letters. @named: the topic's name was configured;
- * @create: a missing topic may be created, within the limit for the @owner. No lock is held. Returns 0, -EAGAIN or an
- * error of kbr_dead_reason().
+ * Set @sp->dead->target, the partition that receives the dead letters. @named: the topic's name was
+ * configured; @create: a missing topic may be created, perhaps only a @limited number of them. No
+ * lock is held. Returns 0, -EAGAIN or an error of kbr_dead_reason().
  */
-static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool named, bool create, bool owner)
+static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool named,
+				bool create, bool limited)
 {
-	struct kbr_topic *topic = kbr_topic_lookup(queue->topic->broker, sp->dead->name);
+	struct kbr_broker *broker = queue->topic->broker;
+	struct kbr_topic *topic = kbr_topic_lookup(broker, sp->dead->name);
+	bool keeps;
+	int guard;
 
 	if (!topic && create)
-		return kbr_dead_topic_request(queue, sp, owner);
+		return kbr_dead_topic_request(queue, sp->dead, true, limited);
+	if (topic) {
+		u32 index = sp->part->index % kbr_topic_partitions(topic);
+
+		sp->dead->target = kbr_topic_partition(topic, index);
+		if (topic == queue->topic || READ_ONCE(topic->config.mirror))
+			return topic == queue->topic ? -ELOOP : -EROFS;
+		down_read(&broker->topics_sem);
+		keeps = kbr_config_set_get(&topic->config_set, "retention.ms");
+		/* A configured name is trusted, because only an administrator can set it. */
+		guard = named ? 0 : kbr_dead_topic_check(queue->topic, topic);
+		up_read(&broker->topics_sem);
+		if (guard < 0)
+			return guard;
+		if (guard || !keeps)
+			return kbr_dead_topic_request(queue, sp->dead, guard, false);
+	}
 	queue->create_at = 0;
 	queue->create_op = 0;
 	queue->refusal.text[0] = 0;
 	if (!topic)
 		return -ENOENT;
-	sp->dead->target = kbr_topic_partition(topic, sp->part->index % kbr_topic_partitions(topic));
-	if (topic == queue->topic)
-		return -ELOOP;
-	if (READ_ONCE(topic->config.flush_async) || READ_ONCE(topic->config.log.compact))
-		return -EOPNOTSUPP;
-	/*
-	 * A configured name is trusted, because only an administrator can set it. Any user may have created a topic
-	 * with the default name, so refuse that topic if it would expose the records to more readers.
-	 */
-	return !named && kbr_dead_topic_leaks(queue->topic, topic) ? -EACCES : 0;
+	return READ_ONCE(topic->config.flush_async) || READ_ONCE(topic->config.log.compact) ?
+	       -EOPNOTSUPP : 0;
 }
 
 static int kbr_dead_letter_write(struct kbr_partition *target, struct kbr_dead_write *write,
@@ -268,7 +323,7 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	};
 	bool named = queue->config.dead_topic[0], create = queue->config.dead_create, copy = queue->config.dead_copy;
 	struct kbr_dead_letters *dead = sp->dead;
-	bool owner = queue->config.dead_owner;
+	bool limited = queue->config.dead_limited;
 	struct kbr_share_batch *batch = NULL;
 	char reason[KBROKER_REASON_MAX];
 	struct kbr_log_pos pos = {};
@@ -282,14 +337,14 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	else
 		kbr_dead_letter_topic(dead->name, queue->topic->name, &queue->group);
 	kbr_queue_unlock(queue);
-	err = kbr_dead_letters_aim(queue, sp, named, create, owner);
+	err = kbr_dead_letters_aim(queue, sp, named, create, limited);
 	for (i = 0; i < dead->count && bytes < KBR_DEAD_BYTES_MAX; i++) {
 		struct kbr_dead_write *write = &dead->writes[i];
 		s64 offset = write->offset;
 		int unread;
 
-		/* End the round while the topic is being created, so that later letters cannot overtake this one. */
-		dead->from = err == -EAGAIN ? KBR_SHARE_NEVER : offset + 1;
+		/* End the round while the topic is unusable, so that no later letter overtakes. */
+		dead->from = err ? KBR_SHARE_NEVER : offset + 1;
 		write->err = err;
 		if (err)
 			continue;
@@ -358,7 +413,8 @@ static void kbr_dead_letters_stick(struct kbr_queue *queue, struct kbr_share_par
 		return;
 	len = scnprintf(dead->why, sizeof(dead->why), "cannot write dead letters to %s: ", dead->name);
 	if (err == -ENOENT && queue->refusal.text[0])
-		scnprintf(dead->why + len, sizeof(dead->why) - len, "it cannot be created: %s", queue->refusal.text);
+		scnprintf(dead->why + len, sizeof(dead->why) - len, "it cannot be %s: %s",
+			  dead->target ? "configured" : "created", queue->refusal.text);
 	else if (kbr_dead_reason(err))
 		strscpy(dead->why + len, kbr_dead_reason(err), sizeof(dead->why) - len);
 	else
@@ -373,7 +429,6 @@ static void kbr_dead_letters_stick(struct kbr_queue *queue, struct kbr_share_par
 /* Apply the results of the dead letter writes to the job table. Returns false if a write is still pending. */
 static bool kbr_dead_letters_settle(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
-	const struct kbr_share_actor by = kbr_queue_actor(queue, 0, 0);
 	u32 before = kbr_share_table_dying(&sp->table), i;
 	struct kbr_dead_letters *dead = sp->dead;
 	int fate;
@@ -383,14 +438,10 @@ static bool kbr_dead_letters_settle(struct kbr_queue *queue, struct kbr_share_pa
 			return false;
 	for (i = 0; i < dead->count; i++) {
 		fate = kbr_dead_write_fate(dead, &dead->writes[i]);
-		if (fate > 0) {
+		if (fate > 0)
 			kbr_share_table_archive(&sp->table, dead->writes[i].offset, true);
-			continue;
-		}
-		kbr_dead_letters_stick(queue, sp, fate);
-		dead->overdue = min(dead->overdue, dead->writes[i].offset);
-		if (kbr_dead_reason(fate))
-			kbr_share_table_retry(&sp->table, dead->writes[i].offset, &by);
+		else
+			kbr_dead_letters_stick(queue, sp, fate);
 	}
 	if (before != kbr_share_table_dying(&sp->table))
 		kbr_share_part_changed(queue, sp, false);
@@ -408,21 +459,6 @@ static void kbr_dead_letters_choose(struct kbr_dead_letters *dead, const struct 
 			.offset = job->offset, .deliveries = job->deliveries,
 			.rejected = job->state == KBR_JOB_REJECTED,
 		};
-}
-
-/*
- * Is a job still in the table although it has reached the delivery limit, because its dead letter failed? The write
- * error is shown to administrators for as long as that lasts.
- */
-static bool kbr_dead_letters_overdue(const struct kbr_queue *queue, struct kbr_share_part *sp)
-{
-	const struct kbr_share_job *job = kbr_share_table_find(&sp->table, sp->dead->overdue);
-
-	while (job && job->deliveries < queue->config.rules.delivery_limit)
-		job = kbr_share_job_next(job);
-	if (job)
-		sp->dead->overdue = job->offset;
-	return job;
 }
 
 static bool kbr_dead_letters_alloc(struct kbr_queue *queue, struct kbr_share_part *sp)
@@ -453,10 +489,11 @@ void kbr_dead_letters_run(struct kbr_queue *queue, struct kbr_share_part *sp)
 	if (!kbr_dead_letters_settle(queue, sp))
 		goto look_again;
 	if (!kbr_share_table_dying(t)) {
-		if (!sp->stuck || !kbr_dead_letters_overdue(queue, sp))
-			kbr_dead_letters_free(queue, sp);
+		kbr_dead_letters_free(queue, sp);
 		return;
 	}
+	/* A queue without users stays until its letters are written. */
+	queue->end_at = max(queue->end_at, queue->now + KBR_QUEUE_PATIENCE_MS);
 	kbr_dead_letters_choose(dead, t);
 	if (!dead->count) {
 		if (dead->failed)

@@ -363,18 +363,15 @@ static bool kbr_share_part_examine(struct kbr_queue *queue, struct kbr_share_par
 	s64 time = rec ? kbr_share_record_time(rec) : 0, due = KBR_SHARE_NEVER, delay = 0;
 	struct kbr_share_table *t = &sp->table;
 	struct kbr_share_job *job = kbr_share_table_job(t, offset);
-	bool unread, capped = false;
+	const struct kbr_share_actor by = kbr_queue_actor(queue, 0, 0);
 	u64 key = KBR_JOB_KEYLESS;
+	bool unread;
 
 	if (rec && rec->key && t->ordered)
 		key = siphash(rec->key, rec->key_len, &(siphash_key_t) { { sp->token } }) | KBR_JOB_KEYED;
-	if (time) {
+	if (time && queue->config.delay_max_ms) {
 		kbr_share_part_follow_clock(queue, sp);
 		delay = time - kbr_clock_now_ms();
-		capped = delay > queue->config.delay_max_ms;
-		/* A job waits only once for a time that is beyond the limit. */
-		if (capped)
-			delay = job && job->recheck ? 0 : queue->config.delay_max_ms;
 	}
 	/* Both clocks are rounded down to ms, so one more keeps the job from being early. */
 	if (delay > 0)
@@ -389,9 +386,10 @@ static bool kbr_share_part_examine(struct kbr_queue *queue, struct kbr_share_par
 		kbr_share_part_reserve(queue, sp, min_t(s64, offset - t->next, t->limit) + 1);
 	if (!kbr_share_table_examine(t, offset, key, due))
 		return false;
-	if (capped && delay && (unread || !job))
-		kbr_share_table_job(t, offset)->recheck = true;
-	if (unread || t->urgent || (!job && kbr_share_table_job(t, offset)->state != KBR_JOB_AVAILABLE))
+	if (delay > queue->config.delay_max_ms && (unread || !job))
+		kbr_share_table_reject(t, offset, &by);
+	if (unread || t->urgent ||
+	    (!job && (delay > 0 || kbr_share_table_job(t, offset)->state != KBR_JOB_AVAILABLE)))
 		kbr_share_part_changed(queue, sp, true);
 	return true;
 }

@@ -168,6 +168,9 @@ void kbr_share_part_explain(struct kbr_queue *queue, struct kbr_share_part *sp, 
 	if (!job || !kbr_share_job_dying(job))
 		return;
 	kbr_share_part_shrink(queue, sp, U32_MAX);
+	if (!kbr_shares_allow(queue->topic->broker, queue->payer,
+			      queue->entries * KBR_SHARE_LEAVE_BYTES))
+		return;
 	job->reason = kmalloc(bytes, GFP_KERNEL_ACCOUNT);
 	if (job->reason && kbr_shares_charge(queue->topic->broker, queue->payer, bytes)) {
 		job->reason->len = text->len;

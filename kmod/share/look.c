@@ -164,7 +164,7 @@ static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view
 		idle = 0;
 	}
 	count = idle + KBR_FIGURE(entry, WORKING);
-	locked = KBR_FIGURE(entry, WORKING) + KBR_FIGURE(entry, FAILED);
+	locked = KBR_FIGURE(entry, WORKING);
 	KBR_FIGURE(entry, ROOM) = max(config.jobs_max - locked, 0LL);
 	KBR_FIGURE(entry, WAITING_ROOM) = max(config.waiting_max + 1 - (count - locked), 0LL);
 	KBR_FIGURE(entry, LOG_START) = lag.start;

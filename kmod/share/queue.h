@@ -38,6 +38,8 @@
 #define KBR_QUEUE_TICK_MS	2000
 /* How long a worker, or a queue without users, waits for the coordinator, ms */
 #define KBR_QUEUE_PATIENCE_MS	30000
+/* For each of its entries, a queue whose jobs wait leaves this many bytes to others (J24a). */
+#define KBR_SHARE_LEAVE_BYTES	16
 
 struct kbr_dead_letters;
 struct kbroker_queue;
@@ -56,7 +58,7 @@ struct kbroker_queue;
  * @idle: woken when a queue or the last call has ended
  * @bytes: memory of all queues, limited by group.memory.max.bytes
  * @holdings: @bytes, broken down by client
- * @create_at: when the next dead-letter topic may be requested for a topic's owner
+ * @create_at: when the next dead-letter topic that counts against a limit may be requested
  */
 struct kbr_shares {
 	spinlock_t lock;
@@ -245,7 +247,7 @@ struct kbr_queue_report {
  * @changes: counts the changes of all partitions' job tables
  * @create_at: when the topic for dead letters may be requested again; 0: it was not requested (@work)
  * @create_op: the operation of the last such request (@work)
- * @refusal: why that topic was not created, or "" (@work)
+ * @refusal: why that topic was not created or configured, or "" (@work)
  * @news: counts the wake-ups of @jobs
  * @jobs: woken when there may be a job; workers sleep here exclusively
  * @waiting: the holders that wait for a response from the coordinator

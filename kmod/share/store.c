@@ -50,8 +50,6 @@
 #define KBR_SHARE_SKEW_MS	5000
 /* The least step of the wall clock that moves the times of jobs, ms */
 #define KBR_SHARE_CLOCK_STEP_MS	100
-/* For each of its entries, a queue whose jobs wait leaves this many bytes to others (J24a). */
-#define KBR_SHARE_LEAVE_BYTES	16
 
 /* ---- at the coordinator ---- */
 

@@ -6,8 +6,6 @@
 #include "base/limits.h"
 #include "share/table.h"
 
-/* The minimum delay in ms before a job is retried because its dead letter cannot be written */
-#define KBR_SHARE_STUCK_MS	1000
 /* The most delays that one kbr_share_table_expire() ends */
 #define KBR_SHARE_EXPIRE_MAX	2048
 
@@ -305,7 +303,7 @@ void kbr_share_table_stored(struct kbr_share_table *t)
 /* May another job be acquired? */
 static bool kbr_share_table_delivers(const struct kbr_share_table *t)
 {
-	return t->count - kbr_share_table_waiting(t) < t->limit && !t->fence && !t->fence_sent;
+	return t->in[KBR_JOB_ACQUIRED] < t->limit && !t->fence && !t->fence_sent;
 }
 
 /* May @more jobs enter the table? The last one may exceed the waiting limit, as it is not known yet to wait. */
@@ -603,13 +601,10 @@ void kbr_share_table_archive(struct kbr_share_table *t, s64 offset, bool written
 		kbr_share_job_finish(t, job, written ? &t->totals.dead : &t->totals.dropped);
 }
 
-void kbr_share_table_retry(struct kbr_share_table *t, s64 offset, const struct kbr_share_actor *by)
+void kbr_share_table_reject(struct kbr_share_table *t, s64 offset,
+			    const struct kbr_share_actor *by)
 {
-	struct kbr_share_job *job = kbr_share_table_job(t, offset);
-
-	if (job && job->state == KBR_JOB_EXHAUSTED)
-		kbr_share_job_delay(t, job, by->now,
-				    max_t(u32, kbr_share_job_pause(job, by->rules), KBR_SHARE_STUCK_MS));
+	kbr_share_job_give_up(t, kbr_share_table_job(t, offset), KBR_JOB_REJECTED, by);
 }
 
 /* ---- administration ---- */

@@ -73,7 +73,7 @@ struct kbr_share_job {
  * struct kbr_share_table - a share group's unfinished records (jobs) in one partition
  * @next: first offset that has not entered the table
  * @plain: the offsets from @next up to here need neither a key nor a delay; the caller may raise it
- * @limit: the most jobs that are held or wait for dead letters (J14)
+ * @limit: the most jobs that are held (J14)
  * @waiting_max: no job enters while more than these others wait
  * @ordered: jobs are ordered by key; see kbr_share_table_order()
  * @held_last: the highest offset that was held when @ordered changed; delivery waits until it is examined
@@ -171,10 +171,10 @@ static inline u32 kbr_share_table_dying(const struct kbr_share_table *t)
 	return t->in[KBR_JOB_REJECTED] + t->in[KBR_JOB_EXHAUSTED];
 }
 
-/** kbr_share_table_waiting() - count the jobs that wait for a worker, their time or their key */
+/** kbr_share_table_waiting() - count the unfinished jobs that nobody holds */
 static inline u32 kbr_share_table_waiting(const struct kbr_share_table *t)
 {
-	return t->count - t->in[KBR_JOB_ACQUIRED] - kbr_share_table_dying(t);
+	return t->count - t->in[KBR_JOB_ACQUIRED];
 }
 
 /* table.c. No job enters the table without a spare entry. */
@@ -232,8 +232,9 @@ bool kbr_share_table_expire(struct kbr_share_table *t, const struct kbr_share_ac
 void kbr_share_table_shift(struct kbr_share_table *t, s64 step);
 /** kbr_share_table_archive() - finish a failed record; @written: it is in the dead-letter topic, rather than dropped */
 void kbr_share_table_archive(struct kbr_share_table *t, s64 offset, bool written);
-/** kbr_share_table_retry() - the dead letter of @offset cannot be written: retry the job unless it was rejected */
-void kbr_share_table_retry(struct kbr_share_table *t, s64 offset, const struct kbr_share_actor *by);
+/** kbr_share_table_reject() - give up the unfinished job at @offset, which nobody holds */
+void kbr_share_table_reject(struct kbr_share_table *t, s64 offset,
+			    const struct kbr_share_actor *by);
 /** kbr_share_table_redrive() - offer a finished record again; 0, -EALREADY if unfinished, -ENOBUFS if @t is full */
 int kbr_share_table_redrive(struct kbr_share_table *t, s64 offset);
 /** kbr_share_table_trim() - drop unacquired records below the log start @start; returns the number that were lost */

@@ -328,10 +328,6 @@ int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const st
 
 	list_add_tail(&worker->node, &queue->workers);
 	queue->report.workers++;
-	/* The owner of a dead-letter topic gets no right from it, or each new topic would allow more. */
-	if (!admin && uid_eq(current_fsuid(), READ_ONCE(topic->uid)) &&
-	    !str_has_prefix(topic->name, "dlq."))
-		flags = KBR_SHARE_OWNER;
 	if (flags & ~queue->report.flags) {
 		queue->report.flags |= flags;
 		queue->tick_at = 0;

@@ -35,7 +35,8 @@ static u32 count_jobs(struct model *m, bool locked)
 	u32 count = 0;
 
 	model_for_each(job, m)
-		count += job->state != KBR_JOB_FINISHED && (job->state == KBR_JOB_ACQUIRED || is_dying(job)) == locked;
+		count += job->state != KBR_JOB_FINISHED &&
+			 (job->state == KBR_JOB_ACQUIRED) == locked;
 	return count;
 }
 
@@ -315,16 +316,9 @@ void model_archive(struct model *m, s64 offset, bool written)
 	m->totals.dropped += !written;
 }
 
-void model_retry(struct model *m, s64 offset, const struct kbr_share_actor *by)
+void model_reject(struct model *m, s64 offset, const struct kbr_share_actor *by)
 {
-	struct cell *job = model_cell(m, offset);
-
-	if (job->state != KBR_JOB_EXHAUSTED)
-		return;
-	postpone(job, 0, by);
-	/* It waits at least a second, so that workers do not spin on it. */
-	if (job->state == KBR_JOB_AVAILABLE || job->due < by->now + 1000)
-		postpone(job, 1000, by);
+	give_up(m, model_cell(m, offset), KBR_JOB_REJECTED, by);
 }
 
 int model_redrive(struct model *m, s64 offset)

@@ -83,7 +83,7 @@ int model_ack(struct model *m, const struct kbr_share_ack *acks, u32 count, s64 
 bool model_release(struct model *m, const struct kbr_share_actor *by);
 bool model_expire(struct model *m, const struct kbr_share_actor *by);
 void model_archive(struct model *m, s64 offset, bool written);
-void model_retry(struct model *m, s64 offset, const struct kbr_share_actor *by);
+void model_reject(struct model *m, s64 offset, const struct kbr_share_actor *by);
 int model_redrive(struct model *m, s64 offset);
 int model_cancel(struct model *m, s64 first, s64 end, bool counted);
 int model_revoke(struct model *m, s64 first, s64 end);

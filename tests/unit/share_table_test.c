@@ -242,14 +242,15 @@ static void step_expire(struct twins *w)
 static void step_dead_letter(struct twins *w)
 {
 	s64 offset = pick_offset(w);
+	const struct kbr_share_job *job = kbr_share_table_job(&w->table, offset);
 	bool written = below(2);
 
-	if (below(3)) {
+	if (below(3) || !job || job->holder) {
 		kbr_share_table_archive(&w->table, offset, written);
 		model_archive(&w->model, offset, written);
 	} else {
-		kbr_share_table_retry(&w->table, offset, &w->by);
-		model_retry(&w->model, offset, &w->by);
+		kbr_share_table_reject(&w->table, offset, &w->by);
+		model_reject(&w->model, offset, &w->by);
 	}
 }
 
@@ -500,7 +501,7 @@ static size_t store(struct kbr_share_table *t, struct kbr_share_table *loaded, s
 
 static void share_endless_failures(void)
 {
-	const struct kbr_share_rules rules = { 5, 1 << 20, KBROKER_ACK_DELAY_MS_MAX, true };
+	const struct kbr_share_rules rules = { U32_MAX, 1 << 20, KBROKER_ACK_DELAY_MS_MAX, true };
 	struct kbr_share_actor by = { .rules = &rules, .holder = 1 };
 	struct kbr_share_table t, loaded;
 
@@ -510,7 +511,6 @@ static void share_endless_failures(void)
 		kbr_share_table_expire(&t, &by);
 		kbr_share_table_acquire(&t, 0, &by);
 		kbr_share_table_release(&t, &by);
-		kbr_share_table_retry(&t, 0, &by);
 		if (n > 20 && !expect_eq(kbr_share_table_job(&t, 0)->due, by.now + rules.backoff_max_ms))
 			break;
 	}

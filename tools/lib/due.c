@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib.h"
+#include "base/limits.h"
 #include "producer.h"
 
 static int kbl_due_refuse(struct kbroker_producer *p, int err)
@@ -15,12 +16,14 @@ static int kbl_due_refuse(struct kbroker_producer *p, int err)
 	return err;
 }
 
-/* Could retention delete a record with @timestamp before a future time @due_ms? */
+/* Is @due_ms beyond any queue's limit, or could retention delete a record with @timestamp first? */
 static bool kbl_due_is_too_late(struct kbroker_producer *p, s64 timestamp, s64 due_ms)
 {
 	struct kbroker_retention retention = kbl_outlet_retention(&p->outlet);
 	s64 now = kbl_now_ms();
 
+	if (due_ms - now > KBR_SHARE_DELAY_MS_MAX)
+		return true;
 	if (timestamp < 0 || retention.append_time)
 		timestamp = now;
 	return retention.ms >= 0 && due_ms > now && due_ms - timestamp >= retention.ms;

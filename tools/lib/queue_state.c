@@ -17,8 +17,6 @@
 /* Name the limit that keeps the group from new jobs. Busy workers reach limits without trouble. */
 static const char *limit_of(const int64_t *figures)
 {
-	if (!FIGURE(ROOM) && FIGURE(FAILED) > FIGURE(WORKING))
-		return "failed jobs have reached share.partition.max.record.locks";
 	if (FIGURE(WAITING_ROOM))
 		return NULL;
 	if (FIGURE(BLOCKED) > FIGURE(DELAYED))

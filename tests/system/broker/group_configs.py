@@ -47,15 +47,21 @@ def start():
 def command():
     new = shown("new")
     equal("the defaults of a queue differ from Kafka's", dict(new["as_queue"].items() - new["as_kafka_group"].items()),
-          {RESET: "earliest", "share.isolation.level": "read_committed", BACKOFF: "1000", DEAD: "true", COPY: "true", CREATE: "true"})
+          {RESET: "earliest", "share.isolation.level": "read_committed", BACKOFF: "1000"})
+    equal("both have dead letters", [new["as_kafka_group"][name] for name in (DEAD, COPY, CREATE)],
+          ["true"] * 3)
     alter("g", f"{LIMIT}=3", f"{BACKOFF}=2s", f"{COPY}= False ")
     equal("the command sets configs, with units", listed(), {"g": {LIMIT: "3", BACKOFF: "2000", COPY: "false"}})
     rows = [line.split() for line in kbroker("group", "configs", "g").splitlines()]
     say([BACKOFF, "2000", "2000", "2000"] in rows and [RESET, "-", "earliest", "latest"] in rows, "they override both defaults", rows)
     alter("g", f"{DEAD_TOPIC}=failed")
-    equal("a topic turns dead letters on", shown("g")["as_kafka_group"][DEAD], "true")
+    alter("named", f"{DEAD_TOPIC}=failed")
+    equal("a named topic gets the records of a Kafka group only on request",
+          [shown("named")[kind][COPY] for kind in ("as_queue", "as_kafka_group")],
+          ["true", "false"])
+    kbroker("group", "alter", "named", "--delete-config", DEAD_TOPIC)
     alter("g", f"{DEAD}=false")
-    equal("unless they are turned off", shown("g")["as_kafka_group"][DEAD], "false")
+    equal("dead letters can be turned off", shown("g")["as_kafka_group"][DEAD], "false")
     before = listed()
     for config, words in (("retention.ms=1", "kbroker group configs"), (f"{LIMIT}=0", "between 1 and 1000"),
                           ("share.record.lock.duration.ms=999", "group.share.min.record.lock.duration.ms"),

@@ -88,7 +88,8 @@ def refusals(name):
     produce("retention that waits for a group allows more", name, ["--delay", "2d"])
     produce("up to its own limit", name, ["--delay", "4d"], 1, "retention.hold.max.ms=TIME")
     kbroker("topic", "alter", name, "--config", "retention.ms=-1")
-    produce("a delay beyond the default of groups brings a remark", name, ["--delay", "2w"], 0, "share.delay.max.ms")
+    produce("a job can wait for 366 days", name, ["--delay", "366d"])
+    produce("and no longer", name, ["--delay", "367d"], 1, "at most 366 days")
 
 
 run_parts(header, by_hand, stream, delivered, refusals)

@@ -36,6 +36,11 @@ def stops(name):
           [numbered(13) + [b"after"], numbered(5)])
 
 
+def retention(name):
+    configs = json.loads(kbroker("topic", "describe", name, "--json"))[0]["configs"]
+    return str(configs.get("retention.ms"))
+
+
 def letters(name):
     outputs(name)
     produce(name, {"key": "k", "payload": "bad", "headers": ["h", "1"], "ts": 5},
@@ -51,9 +56,12 @@ def letters(name):
           (b"k", ["h=1", ".topic=letters", ".partition=0", ".offset=0", ".group=letters",
                   ".message=the command ended with status 3", ".timestamp=5"]))
     say(letter["timestamp"] > (time.time() - 600) * 1000, "it has the current time")
+    equal("its topic keeps it", retention("letters.dead"), "-1")
+    kbroker("topic", "alter", "letters.dead", "--config", "retention.ms=60000000")
     put(name, b"bad alone")
     ends("a new transform compares a lone record with earlier ones", drain(name, "DEAD", PICKY), 0,
          "letters/0/6 is now")
+    equal("a retention of the topic's own stays", retention("letters.dead"), "60000000")
     kbroker("topic", "alter", "letters.dead", "--config", "max.message.bytes=1024")
     put(name, b"bad" * 1000)
     ends("it stops at a letter that the topic refuses", drain(name, "DEAD", PICKY), 65,

@@ -111,6 +111,10 @@ def remote(leader, node, role):
 def dead(nodes):
     one, two, three = nodes
 
+    def configs(node):
+        found = json.loads(node.run("topic", "describe", "dlq.t.g", "--json"))[0]["configs"]
+        return {name: str(value) for name, value in found.items()}
+
     def buried(value, node):
         put("t", value, dev=dev(one))
         with worker_at(node) as worker:
@@ -126,6 +130,12 @@ def dead(nodes):
     place(nodes, "dlq.t.g", three, two)
     say(buried(b"second", one), "J10 also if the jobs' leader has none of them")
     say(buried(b"x" * 3000000, two), "J10 and if the job is large")
+    one.run("topic", "alter", "dlq.t.g", "--mode", "0666", "--delete-config", "retention.ms",
+            "--delete-config", "dead.letter.source")
+    wait_for(lambda: all("retention.ms" not in configs(node) for node in nodes))
+    say(buried(b"third", two) and comes_true(
+        lambda: {"retention.ms": "-1", "dead.letter.source": "t"}.items() <= configs(two).items()),
+        "J10c the controller gives the topic the configs that it lacks", str(configs(two)))
 
 
 def words(nodes):

@@ -81,6 +81,10 @@ def acls(client):
     do("acl add alice read topic:jobs")
     equal("letters without an ACL are not for everyone",
           (fetch(client, LETTERS), list(warnings())), (DENIED, [OLD]))
+    do("topic create dlq.jobs.early --partitions 1 --mode 0600")
+    reject("jobs", "early")
+    equal("nor are those in a topic that was there first", fetch(client, "dlq.jobs.early"), DENIED)
+    do("topic delete dlq.jobs.early")
     equal("a client cannot delete the config",
           client.alter((TOPIC, LETTERS), DELETE, SOURCE, None), INVALID_REQUEST)
     equal("nor replace it", (client.replace((TOPIC, LETTERS), {}), fetch(client, LETTERS)),

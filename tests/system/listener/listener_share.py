@@ -7,6 +7,7 @@ import time
 from device_lib import kbroker, topic
 from listener_client import HOST, Connection
 from queue_lib import HOUR_MS, Worker, brief, configure, numbered, put, remaining, run_parts
+from queue_view_lib import shows
 from sasl_lib import authenticate
 from share_client import (ACCEPT, BATCH_OPTIMIZED, CLOSE, GAP, INVALID_REQUEST, INVALID_STATE, NO_ROOM, NO_SESSION,
                           NOT_LEADER, OPEN, REJECT, RELEASE, RENEW, UNKNOWN_ID, WRONG_EPOCH,
@@ -102,6 +103,7 @@ def acks(q):
     equal("a release wakes a waiting fetch", counts(retried), [(0, 2)])
     equal("a finished job cannot be released", a.acknowledge({p: [(1, 1, RELEASE)]}).parts[p].ack_error, INVALID_STATE)
     equal("a job is given up at the limit of deliveries", (b.finish(retried, RELEASE), b.finish(other), b.fetch().jobs), (0, 0, []))
+    shows("both failed jobs become dead letters", q, dead_letters=2, failed=0)
     equal("acknowledgements below the start offset succeed", b.finish(other), 0)
     a.version = 1
     park(a)

@@ -138,6 +138,16 @@ def crowd(q):
     equal("KAFKA-19789 and each job is accepted once", (sorted(accepted), failures), (list(range(300)), []))
 
 
+def default_letters(q):
+    a, = consumers(q, 1)
+    put(q, b"job")
+    for _ in range(5):
+        a.finish(a.take(1), RELEASE)
+    equal("a client's group has dead letters with the record",
+          [(each["value"], each["about"]["delivery.count"])
+           for each in dead_letters(f"dlq.{q}.{q}", 1)], [(b"job", "5")])
+
+
 def letters(q):
     topic("dlq.small", 1, "max.message.bytes=3000")
     a, = consumers(q, 1, DEAD + "topic.name=dlq.small", DEAD + "copy.record.enable=true")
@@ -155,4 +165,5 @@ def letters(q):
           {(False, True), (True, True)})
 
 
-run_parts(isolation, compaction, retention, window, release, reload, crowd, letters)
+run_parts(isolation, compaction, retention, window, release, reload, crowd, default_letters,
+          letters)

@@ -11,7 +11,6 @@ import pickle
 import subprocess
 import threading
 import time
-import warnings
 
 from device_lib import DIR, flushes, kbroker as command, topic
 from package_lib import LONG, kbroker, put, python, raises, run_parts, stored
@@ -187,11 +186,11 @@ async def later():
                         {"at": 1.8e9}, {"delay": 1, "at": datetime.datetime(2030, 1, 1)}):
             with raises(f"{options} is refused", (TypeError, ValueError), next(iter(options))):
                 producer.send("x", **options)
-        with warnings.catch_warnings(record=True) as said:
-            producer.send("x", delay=datetime.timedelta(days=30))
-            with raises("a job beyond the retention is refused", kbroker.Error, "retention"):
-                producer.send("x", delay=datetime.timedelta(days=50))
-        equal("a long delay gives a warning", {each.filename for each in said}, {__file__})
+        producer.send("x", delay=datetime.timedelta(days=30))
+        with raises("a job beyond the retention is refused", kbroker.Error, "retention"):
+            producer.send("x", delay=datetime.timedelta(days=50))
+        with raises("and so is one that no queue waits for", ValueError, "366 days"):
+            producer.send("x", at=datetime.datetime.now() + datetime.timedelta(days=367))
 
 
 async def cancelled_commit():

@@ -169,6 +169,7 @@ def order():
 
 def stuck():
     queue("blocked", ORDER)
+    configure("blocked", "errors.deadletterqueue.auto.create.topics.enable=false")
     command("topic", "alter", "blocked", "--mode", "0666")
     put("blocked", *"12", key="k")
     lines = python("""

@@ -3,16 +3,20 @@
 """Dead letters and redrives of a queue: J10 and J16 of the ABI text, and the rights that they need."""
 import contextlib
 import errno
+import fcntl
 import json
 import os
+import struct
 import time
 
-from device_lib import DEV, DIR, RECORD, fails, kbroker, open_, opens_as, record, topic
+from device_lib import DEV, DIR, RECORD, fails, ioc, kbroker, open_, opens_as, record, topic
 from queue_lib import (ACCEPT, DEAD, EXPLICIT, NO_PAUSE, REDRIVE, REJECT, RELEASE, Worker, brief, configure, dead_letters,
                        numbered, outcome, put, remaining, run_parts, values_of)
+from queue_view_lib import described, shows
 from tap import equal, say
 from waits import comes_true, wait_for
 
+GET_RETENTION = ioc(2, 25, 16)
 TWICE = ("share.delivery.count.limit=2", "share.retry.backoff.ms=10", "share.retry.backoff.max.ms=50")
 
 
@@ -98,19 +102,14 @@ def rights(q):
     dead = f"dlq.{q}.{q}"
     kbroker("topic", "alter", q, "--owner", "1000", "--group", "1001", "--mode", "0640", "--config", "retention.ms=3600000")
     configure(q, *TWICE)
-    put(q, b"good", b"rejected", b"failing")
+    put(q, b"good", b"rejected")
     with user(1001):
         worker = Worker(q, q)
         good = fail(worker, ACCEPT)
         fail(worker, REJECT)
         equal("J1 a user who may only read is a worker", (good.value, outcome(worker.sync)), (b"good", 0))
-        equal("J10 without a dead-letter topic, a released job is retried", [brief(fail(worker, RELEASE)) for _ in range(3)],
-              [(b"failing", attempt) for attempt in (1, 2, 3)])
-        fail(worker, ACCEPT)
+        equal("J10 and gets a dead-letter topic", dead_values(dead, 1), [b"rejected"])
         fails("J16 that user cannot redrive", errno.EACCES, worker.ack, REDRIVE, good)
-    say(not os.path.exists(f"{DEV}/{dead}"), "nor does it get a topic created")
-    Worker(q, q).close()
-    equal("J10 once root has opened the queue, the job that was kept becomes a dead letter", dead_values(dead, 1), [b"rejected"])
     with user(1000):
         fails("J16 the topic's owner cannot redrive either", errno.EACCES, Worker(q, q).ack, REDRIVE, good)
     status = os.stat(f"{DEV}/{dead}/0")
@@ -133,8 +132,53 @@ def foreign(q):
         worker = Worker(q, q)
         fail(worker, RELEASE)
         fail(worker, RELEASE)
-    wait_for(lambda: dead_letters(f"dlq.{q}.{q}") or not worker.idle())
+    wait_for(lambda: dead_letters(f"dlq.{q}.{q}") or described(q)["queue"]["stuck_partitions"])
     equal("a worker does not write to another user's topic that has the default name", dead_values(f"dlq.{q}.{q}", 0), [])
+
+
+def adopted(q):
+    """Topics that somebody has created without configs, under a broker that keeps little"""
+    def config(name, key):
+        return str(json.loads(kbroker("topic", "describe", name, "--json"))[0]["configs"].get(key))
+
+    def kept(name):
+        with open(f"{DEV}/{name}/0", "rb", buffering=0) as device:
+            return struct.unpack_from("=q", fcntl.ioctl(device, GET_RETENTION, bytes(16)))[0]
+
+    dead = f"dlq.{q}.{q}"
+    kbroker("broker", "alter", "--config", "log.retention.ms=3600000")
+    kbroker("topic", "alter", q, "--mode", "0600")
+    kbroker("topic", "create", dead, "--mode", "0666")
+    topic("plain")
+    topic("brief", 1, "retention.ms=60000")
+    equal("J10c a topic whose name begins with dlq. ignores the broker's retention",
+          (kept(dead), kept("plain")), (-1, 3600000))
+    put(q, b"job")
+    for name in "plain", "brief":
+        configure(name, DEAD + f"topic.name={name}")
+    for group, name in (q, dead), ("plain", "plain"), ("brief", "brief"):
+        fail(Worker(q, group), REJECT)
+        dead_letters(name, 1)
+    equal("J10c any topic keeps its letters, unless it sets its own retention",
+          [config(name, "retention.ms") for name in (dead, "plain", "brief")],
+          ["-1", "-1", "60000"])
+    equal("J10c one with the default name first gets the rights of the jobs",
+          (config(dead, "dead.letter.source"), os.stat(f"{DEV}/{dead}/0").st_mode & 0o777),
+          (q, 0o600))
+    kbroker("broker", "alter", "--delete-config", "log.retention.ms")
+
+
+def unwritable(q):
+    configure(q, DEAD + "auto.create.topics.enable=false", "share.partition.max.record.locks=2",
+              "share.delivery.count.limit=1")
+    put(q, *numbered(10))
+    with Worker(q, q) as worker:
+        equal("J14 jobs whose letters cannot be written hold up no others, and do not come again",
+              [fail(worker, kind).offset for kind in (REJECT, RELEASE) * 5], list(range(10)))
+        shows("J10 they are shown", q, failed=10, stuck_partitions=1)
+        say(worker.idle(1.5), "J10 and stay failed")
+    configure(q, DEAD + "auto.create.topics.enable=true")
+    equal("J10 until their letters are written", dead_values(f"dlq.{q}.{q}", 10), numbered(10))
 
 
 def large(q):
@@ -150,7 +194,7 @@ def large(q):
     for job, kind in zip(jobs, (ACCEPT, REJECT, RELEASE, REJECT)):
         worker.ack(kind, job)
     equal("J10 a job that is too large for the topic does not hold up other dead letters", dead_values("small", 1), [b"fits"])
-    equal("J10 if it was released, it is retried", [fail(worker, kind)[1:3] for kind in (RELEASE, ACCEPT)], [(2, 2), (2, 3)])
+    equal("J9 a released job is retried", fail(worker, ACCEPT)[1:3], (2, 2))
     fails("J10 if it was rejected, it is kept", errno.EAGAIN, worker.ack, REDRIVE, jobs[1])
     worker.sync()
     worker.close()
@@ -197,4 +241,4 @@ def redrive(q):
     fails("J16 at the limit of J24", errno.ENOBUFS, worker.ack, REDRIVE, accepted)
 
 
-run_parts(redrive, large, letters, crowd, configs, rights, foreign, deleted)
+run_parts(redrive, large, letters, crowd, configs, rights, foreign, adopted, unwritable, deleted)

@@ -129,7 +129,10 @@ def delays(q):
     crash()
     equal("J23 and does not wait again", [brief(job) for job in remaining(q, q)], [(b"hour", 1)])
     configure("capped", "share.delay.max.ms=200")
-    equal("J23 share.delay.max.ms caps the delay", len(Worker(q, "capped").gather(17)), 17)
+    equal("J23 a time beyond share.delay.max.ms makes a dead letter",
+          (len(remaining(q, "capped")),
+           [letter["value"] for letter in dead_letters(f"dlq.{q}.capped", 3)]),
+          (12, [b"hour", b"huge", b"second"]))
     with Worker(q, "restored") as worker:
         equal("J20 jobs beyond the group's position are skipped", (answer(worker, SKIP, 4, 99), outcome(worker.sync)), (0, 0))
     crash()

@@ -11,7 +11,6 @@ import subprocess
 from device_lib import DEV, DIR, batch, kbroker, opens_as, topic
 from listener_client import listen
 from queue_lib import DEAD, Worker, configure, put, remaining, run_parts, values_of
-from queue_view_lib import described
 from share_admin import ShareAdmin
 from share_client import ShareConsumer
 from tap import equal, say
@@ -26,8 +25,10 @@ def restart():
     kbroker("broker", "start", "--dir", DIR)
 
 
-def letters(group):
-    return {part["topic"]: part["queue"]["dead_letter_topic"] for part in described(group)["offsets"]}
+def defaults(group):
+    """Whether each topic has the defaults of a queue"""
+    shown = json.loads(kbroker("group", "configs", group, "--json")).get("in_effect", {})
+    return {name: configs["share.retry.backoff.ms"] != "0" for name, configs in shown.items()}
 
 
 def visit(group, *names):
@@ -41,7 +42,8 @@ def reset(q):
     listen()
     visit(q, "missing")
     kbroker("group", "reset-offsets", q, "--queue", "--topic", q, "--to-earliest")
-    equal("J3 a reset gives a topic the defaults of a queue, although a client has created the group", letters(q), {q: f"dlq.{q}.{q}"})
+    equal("J3 a reset gives a topic the defaults of a queue, although a client has created the group",
+          defaults(q), {q: True})
 
 
 def visited(q):
@@ -51,7 +53,7 @@ def visited(q):
     put(q, b"added", partition=1)
     visit(q, q)
     Worker(q, q).close()
-    equal("J3 so does an open() after a client has joined and left", letters(q), {q: f"dlq.{q}.{q}"})
+    equal("J3 so does an open() after a client has joined and left", defaults(q), {q: True})
     equal("J3 which skips no backlog", sorted(values_of(remaining(q, q, 2))), [b"added", b"backlog"])
 
 
@@ -64,17 +66,17 @@ def used(q):
     topic("other")
     for name in q, "other":
         Worker(name, q).close()
-    equal("J3 a topic that clients have consumed keeps their defaults", letters(q), {q: None, "other": f"dlq.other.{q}"})
-    shown = json.loads(kbroker("group", "configs", q, "--json")).get("in_effect", {})
-    equal("'group configs' shows the values in effect", {name: (configs[DEAD + "enable"], configs["share.auto.offset.reset"])
-                                                         for name, configs in shown.items()},
-          {q: ("false", "earliest"), "other": ("true", "earliest")})
+    equal("J3 a topic that clients have consumed keeps their defaults", defaults(q),
+          {q: False, "other": True})
     cells = {line.split()[0]: line.split()[-1] for line in kbroker("group", "configs", q).splitlines()}
-    equal("also in its table", [cells[name] for name in ("CONFIG", DEAD + "enable", "share.auto.offset.reset")],
-          ["IN-EFFECT", f"other=true,{q}=false", "earliest"])
+    equal("'group configs' shows the values in effect",
+          [cells[name] for name in ("CONFIG", "share.retry.backoff.ms", DEAD + "enable")],
+          ["IN-EFFECT", f"other=1000,{q}=0", "true"])
     text = kbroker("group", "describe", q)
-    say(f"Kafka's for topic {q}" in text and f"failed jobs of topic {q}" in text and "topic other" not in text,
-        "'group describe' names the topic that drops jobs", text)
+    say(f"Kafka's for topic {q}" in text and "failed jobs" not in text
+        and "topic other" not in text, "'group describe' names that topic", text)
+    configure(q, DEAD + "enable=false")
+    say(f"failed jobs of topic {q}" in kbroker("group", "describe", q), "and one that drops jobs")
 
 
 def joined(q):

@@ -213,18 +213,20 @@ def owner(q):
         worker.take()
         equal("an open creates no dead-letter topic", boxes(), [])
         worker.ack(REJECT)
-        equal("J10 the first letter of the topic's owner does", [each["value"] for each in dead_letters(f"dlq.{q}.{q}", 1)], [b"job"])
+        equal("J10b the first letter does",
+              [each["value"] for each in dead_letters(f"dlq.{q}.{q}", 1)], [b"job"])
     configure("named", DEAD + "topic.name=common")
     configure("off", DEAD + "auto.create.topics.enable=false")
     workers = [rejecting(q, "named"), rejecting(q, "off"), rejecting(f"dlq.{q}.{q}", "again")]
-    say(comes_true(lambda: all("does not exist" in stuck(group) for group in ("named", "off", "again"))),
-        "J10 but not if a config names or forbids it, nor for dead letters of dead letters")
-    for number in range(6):
-        kbroker("topic", "create", f"dlq.{q}.old{number}")
+    equal("J10b also with a configured name, and for dead letters of dead letters",
+          [len(dead_letters(name, 1)) for name in ("common", f"dlq.dlq.{q}.{q}.again")], [1, 1])
+    say(comes_true(lambda: "does not exist" in stuck("off")), "J10b but not if a config forbids it")
+    for number in range(62):
+        kbroker("topic", "create", f"dlq.{q}.old{number}", "--partitions", "1")
     groups = [f"g{number}" for number in range(3)]
     workers += [rejecting(q, group) for group in groups]
-    wait_for(lambda: sum("8 dead-letter topics" in stuck(group) for group in groups) == 2)
-    equal("J10 the owner gets eight of them, and describe says so", (len(boxes()), sum("8 dead-letter" in stuck(each) for each in groups)), (8, 2))
+    wait_for(lambda: sum("64 dead-letter topics" in stuck(group) for group in groups) == 2)
+    equal("J10b a topic gets 64 of them, and describe says so", len(boxes()), 64)
     refused = next(group for group in groups if stuck(group))
     configure(refused, DEAD + "auto.create.topics.enable=true")
     equal("J10 a config allows more", len(dead_letters(f"dlq.{q}.{refused}", 1)), 1)

@@ -52,20 +52,28 @@ def all_at_hand(worker):
     return jobs
 
 
-def raised_cap(q):
+def far_ahead(q):
     kbroker("topic", "alter", q, "--config", "retention.ms=-1")
     configure(q, ORDERED)
     put_jobs(q, (b"month", b"k", after(30 * DAY_MS)), (b"behind", b"k"),
-             (b"year", None, after(365 * DAY_MS)), (b"week", None, after(7.5 * DAY_MS)))
-    remaining(q, q)
-    configure(q, f"share.delay.max.ms={60 * DAY_MS}")
+             (b"year", None, after(365 * DAY_MS)), (b"week", None, after(7.5 * DAY_MS)),
+             (b"never", b"n", after(367 * DAY_MS)), (b"next", b"n"))
+    with Worker(q, q, 1, EXPLICIT) as worker:
+        job = worker.take()
+        worker.ack(ACCEPT, job)
+        worker.sync()
+    equal("J23 a job for more than 366 days ahead becomes a dead letter, and frees its key",
+          (job.value, [(each["value"], each["about"]["message"])
+                       for each in dead_letters(f"dlq.{q}.{q}", 1)]),
+          (b"next", [(b"never", "the delay exceeds share.delay.max.ms")]))
     restart()
-    with Worker(q, q) as worker:
+    with Worker(q, q, 8, EXPLICIT) as worker:
         with clock_ahead(8):
-            equal("J23 a job waits on if the limit was raised far enough, and holds up its key",
-                  (values_of(worker.gather(2)), worker.idle(0.3)), ([b"year", b"week"], True))
+            equal("J23 no other job is early, and one that waits holds up its key",
+                  (values_of(worker.gather(1)), worker.idle(0.3)), ([b"week"], True))
         with clock_ahead(31):
-            equal("J23 until its time", values_of(worker.gather(2)), [b"month", b"behind"])
+            worker.ack(ACCEPT, job := worker.take())
+            equal("J23 until its time", [job.value, worker.take().value], [b"month", b"behind"])
 
 
 def wrong_clock(q):
@@ -155,6 +163,7 @@ def cancel(q):
 
 def state(q):
     kbroker("topic", "alter", q, "--mode", "0644")
+    configure(q, "errors.deadletterqueue.auto.create.topics.enable=false")
     put(q, *numbered(3))
     with other_user():
         worker = Worker(q, q)
@@ -186,4 +195,4 @@ def memory(q):
         equal("J24a a purge frees the queue", worker.take().value, b"now")
 
 
-run_parts(raised_cap, wrong_clock, killer, alone, collector, blank_rest, cancel, state, memory)
+run_parts(far_ahead, wrong_clock, killer, alone, collector, blank_rest, cancel, state, memory)

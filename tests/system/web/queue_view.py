@@ -79,10 +79,11 @@ def clients(name):
     put(name, *numbered(3))
     client = ShareConsumer(name, [name]).join()
     client.finish(client.take(3)[:1], REJECT)
-    group = shows("a client's jobs are counted", name, working=2, dropped=1, waiting=0)
+    group = shows("a client's jobs are counted", name, working=2, dead_letters=1, waiting=0)
     equal("the client is named", [(job["member"], job["host"], job["pid"]) for job in group["jobs"]], [(client.member, "/127.0.0.1", None)])
     equal("with its partitions", group["members"][0]["partitions"], [{"topic": name, "partition": 0}])
-    equal("its group has no dead letters", group["offsets"][0]["queue"]["dead_letter_topic"], None)
+    equal("its group has dead letters", group["offsets"][0]["queue"]["dead_letter_topic"],
+          f"dlq.{name}.{name}")
     client.close()
 
 

@@ -74,7 +74,7 @@ def arrivals():
     equal("and so does a hold", text(OLD, "device"), "")
 
     topic("jobs", 1, "retention.ms=-1")
-    topic("dlq.own")
+    topic("dlq.own", 1, "retention.ms=7d")
     age("jobs", 8 * DAYS)
     configure("own", "errors.deadletterqueue.topic.name=dlq.own")
     kbroker("work", "jobs", "--group", "own", "--count", "1", "--", "sh", "-c", "exit 65")

@@ -200,18 +200,16 @@ static size_t next_topic(const struct kb_group *group, size_t at)
 	return at;
 }
 
-/* Return the attribute that has the value of the config @name for the topic of @at. */
-static int type_in_effect(const struct kb_group_offset *at, const char *name)
+/* Return the attribute that has the values of the configs for the topic of @at. */
+static int type_in_effect(const struct kb_group_offset *at)
 {
-	bool create = !strcmp(name, "errors.deadletterqueue.auto.create.topics.enable");
-
-	return KB_QUEUE(at->queue, DEFAULTS) & (create ? KBROKER_DEFAULTS_MAY_CREATE : KBROKER_DEFAULTS_QUEUE) ?
+	return KB_QUEUE(at->queue, DEFAULTS) & KBROKER_DEFAULTS_QUEUE ?
 	       KBROKER_A_GROUP_CONFIG_QUEUE : KBROKER_A_GROUP_CONFIG_KAFKA;
 }
 
 static const char *cell_in_effect(const struct kb_nl_msg *msg, const struct kb_group_offset *at, const char *name)
 {
-	return find_cell(msg, type_in_effect(at, name), name);
+	return find_cell(msg, type_in_effect(at), name);
 }
 
 /* Add the value that all topics of @group have, or else TOPIC=VALUE for each of them. */
@@ -242,11 +240,8 @@ static void write_in_effect(struct kb_json *js, const struct kb_nl_msg *msg, con
 	kb_json_object(js, "in_effect");
 	for (at = 0; group && at < group->count; at = next_topic(group, at)) {
 		kb_json_object(js, group->offsets[at].topic);
-		for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_QUEUE, i, &pair); i++) {
-			/* Both attributes list the configs in the same order. */
-			get_pair(msg, type_in_effect(&group->offsets[at], pair.name), i, &pair);
+		for (i = 0; get_pair(msg, type_in_effect(&group->offsets[at]), i, &pair); i++)
 			kb_json_string(js, pair.name, pair.value);
-		}
 		kb_json_object_end(js);
 	}
 	kb_json_object_end(js);

@@ -140,7 +140,7 @@ static void examine(struct listing *l, const struct kb_backlog_run *run, struct 
 	int64_t now = kb_now_ms(), due_ms = run->due_ms;
 
 	if (run->state == KBROKER_JOB_STATE_UNREAD && job->record)
-		due_ms = MIN(kb_job_time(job->record), now + l->delay_max_ms);
+		due_ms = l->delay_max_ms ? kb_job_time(job->record) : now;
 	job->holder = find_holder(l, job->offset);
 	job->attempts = job->holder ? job->holder->attempt : run->attempts;
 	if (job->holder)

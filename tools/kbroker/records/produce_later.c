@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/limits.h"
 #include "cli/when.h"
 #include "kernel/hold.h"
 #include "kernel/objects.h"
@@ -16,8 +17,6 @@
 #define DUE_MAX		9999999999999LL
 #define DAY_MS		86400000LL
 #define DELAY_MAX_MS	(36500 * DAY_MS)
-/* The default of share.delay.max.ms */
-#define GROUP_DELAY_MS	(7 * DAY_MS)
 /* "--at 09:00" is not late during that minute. */
 #define LATE_MS		60000
 
@@ -130,7 +129,7 @@ static const char *header_fault(const char *text, size_t len)
 	if (n && n < DUE_MIN)
 		return "is too small, so queues deliver the record immediately";
 	if (n > DUE_MAX && kb_when_guess(n, &ms))
-		return "is too large, so queues delay the record for the maximum time";
+		return "is too large, so queues make the record a dead letter";
 	return NULL;
 }
 
@@ -179,17 +178,15 @@ int kb_schedule_check(struct produce *p)
 {
 	struct schedule *s = &p->schedule;
 	struct kb_nl nl;
-	int ret;
 
 	if (!s->digits)
 		return KB_OK;
+	if (s->due - kb_now_ms() > KBR_SHARE_DELAY_MS_MAX)
+		return kb_fail(ERANGE, "choose an earlier time", "a job can wait at most 366 days");
 	/* A container can have the devices without the broker's network namespace. */
 	if (!kb_nl_connect(&nl)) {
 		load_life(p, &nl);
 		kb_nl_close(&nl);
 	}
-	ret = kb_schedule_record(p, p->message.timestamp);
-	if (ret == KB_OK && s->due - kb_now_ms() > GROUP_DELAY_MS)
-		kb_remark("a group delivers these jobs early unless its share.delay.max.ms is raised from 7 days");
-	return ret;
+	return kb_schedule_record(p, p->message.timestamp);
 }

@@ -149,6 +149,8 @@ static int cmd_transform(int argc, char **argv)
 		ret = kb_work_cannot_run(options.argv[0], err);
 	if (ret == KB_OK && options.hold)
 		ret = kb_hold_add(options.input, options.group);
+	if (ret == KB_OK && options.dead_letters)
+		ret = kb_dead_keep(options.dead_letters);
 	ret = ret ?: kb_transform_run(&circuit);
 	kb_circuit_release(&circuit);
 	return ret;

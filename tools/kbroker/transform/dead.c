@@ -1,11 +1,88 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Dead letters; see dead.h. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "codec/dead_letter.h"
+#include "kernel/objects.h"
 #include "transform/dead.h"
+
+#define FAILURE	"cannot make topic %s keep its dead letters"
+
+/** struct limits - whether a topic sets retention.ms (@chosen), and which limits it inherits */
+struct limits {
+	bool chosen;
+	bool time;
+	bool size;
+};
+
+static void take_limit(const struct kb_nl_msg *msg, void *arg)
+{
+	const char *name = kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]);
+	const char *value = kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]);
+	uint8_t source = kb_attr_u8(msg->attrs[KBROKER_A_CONFIG_ENTRY_SOURCE]);
+	bool own = source == KBROKER_CONFIG_SOURCE_TOPIC, inherited = !own && strcmp(value, "-1");
+	struct limits *limits = arg;
+
+	if (!strcmp(name, "retention.ms")) {
+		limits->chosen = own;
+		limits->time = inherited;
+	} else if (!strcmp(name, "retention.bytes")) {
+		limits->size = inherited;
+	}
+}
+
+static void put_unlimited(struct nl_msg *msg, const char *name)
+{
+	struct nlattr *nest = kb_put_nest(msg, KBROKER_A_TOPIC_CONFIG);
+
+	kb_put_text(msg, KBROKER_A_CONFIG_NAME, name);
+	kb_put_text(msg, KBROKER_A_CONFIG_VALUE, "-1");
+	nla_nest_end(msg, nest);
+}
+
+static int lift_limits(struct kb_nl *nl, const char *topic)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_CONFIG_GET, NLM_F_DUMP);
+	struct limits limits = { 0 };
+	uint32_t op = 0;
+	char *hint;
+	int err;
+
+	kb_put_text(msg, KBROKER_A_CONFIG_ENTRY_TOPIC, topic);
+	err = kb_nl_call(nl, msg, take_limit, &limits);
+	if (err)
+		return kb_nl_refused(nl, err, NULL, FAILURE, topic);
+	if (limits.chosen || (!limits.time && !limits.size))
+		return KB_OK;
+	msg = kb_request(nl, KBROKER_CMD_TOPIC_SET, 0);
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
+	put_unlimited(msg, "retention.ms");
+	if (limits.size)
+		put_unlimited(msg, "retention.bytes");
+	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
+	hint = kb_asprintf("have root run 'kbroker topic alter %s --config retention.ms=-1'", topic);
+	err = kb_op_result(nl, err, op, err == -EPERM ? hint : NULL, FAILURE, topic);
+	free(hint);
+	return err;
+}
+
+int kb_dead_keep(const char *topic)
+{
+	struct kb_nl nl;
+	int ret;
+
+	/* A container can have the devices without the broker's network namespace. */
+	if (kb_nl_connect(&nl)) {
+		kb_warn("cannot check that dead-letter topic %s has retention.ms=-1", topic);
+		return KB_OK;
+	}
+	ret = lift_limits(&nl, topic);
+	kb_nl_close(&nl);
+	return ret;
+}
 
 static void add_text(struct kb_spool *headers, const char *name, const char *text)
 {

@@ -16,6 +16,11 @@ struct kb_dead {
 	struct kb_spool notes;
 };
 
+/*
+ * Makes @topic keep its records, unless it sets its own retention.ms. Returns KB_OK, or an exit
+ * status after the error was reported.
+ */
+int kb_dead_keep(const char *topic);
 /* Adds the letter of @record, which failed with @cause. Otherwise it sets @refusal, and fails. */
 bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
 		 const struct kbroker_message *record, const struct kb_fault *cause,

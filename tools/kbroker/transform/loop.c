@@ -261,6 +261,8 @@ static void open_circuit(struct transform *t)
 	/* A topic that was created again has no hold. Its records are read even if that fails. */
 	if (options->hold && t->opened)
 		kb_hold_add(options->input, options->group);
+	if (options->dead_letters && t->opened)
+		kb_dead_keep(options->dead_letters);
 	/* A mistyped name of a group would repeat the output for the whole topic unnoticed. */
 	if (facts.is_new && !t->opened)
 		kb_remark("created group %s, which starts at the oldest record of topic %s",

@@ -149,9 +149,10 @@ int kbroker_producer_send(struct kbroker_producer *producer, const struct kbroke
  * @due_ms: the time, in ms since 1970
  * @opaque: passed to the @delivered callback
  *
- * A group delivers the job early if its share.delay.max.ms is shorter.
+ * A group whose share.delay.max.ms is shorter makes the job a dead letter.
  *
- * Return: like kbroker_producer_send(); -ETIME if the topic's retention could delete the job first.
+ * Return: like kbroker_producer_send(); -ETIME if the topic's retention could delete the job first,
+ * or the time is more than 366 days ahead.
  */
 int kbroker_producer_send_at(struct kbroker_producer *producer,
 			     const struct kbroker_message *message, int64_t due_ms, void *opaque);

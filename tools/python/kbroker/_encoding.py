@@ -5,7 +5,6 @@ import datetime
 import errno
 import math
 import time
-import warnings
 from collections.abc import Iterable, Mapping
 
 from . import _errors, _library
@@ -60,13 +59,11 @@ def _due(delay: Delay, at: datetime.datetime | None) -> int:
             delay = delay.total_seconds()
         if not isinstance(delay, (int, float)):
             raise TypeError(f"delay must be seconds or a timedelta, not {type(delay).__name__}")
-        # A larger number is likely to be a time since 1970.
-        if not 0 <= delay <= 50 * 365 * _DAY:
-            raise ValueError(f"delay must be from 0 seconds to 50 years, not {delay} seconds")
+        if not 0 <= delay <= 366 * _DAY:
+            raise ValueError(f"delay must be from 0 seconds to 366 days, not {delay} seconds")
         due = now + delay
-    if due > now + 7 * _DAY:
-        warnings.warn("a job for more than 7 days ahead runs early, unless its group's "
-                      "share.delay.max.ms is raised", stacklevel=4)
+    if due > now + 366 * _DAY:
+        raise ValueError(f"at must be at most 366 days ahead, not {at}")
     return math.ceil(due * 1000)
 
 
