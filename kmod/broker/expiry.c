@@ -22,19 +22,6 @@
 /* This file stores struct kbr_clock_jumps, and exists from the first jump on. */
 #define KBR_JUMPS_FILE		".clock-jumps"
 
-/* Return the mtime of @path, or 0 if it is unknown. */
-static s64 kbr_expiry_written_ms(struct kbr_broker *broker, const char *path)
-{
-	struct kbr_file *file;
-	s64 ms;
-
-	if (kbr_file_open(broker->dir, path, KBR_FILE_RDONLY, &file))
-		return 0;
-	ms = kbr_file_mtime_ms(file);
-	kbr_file_close(file);
-	return ms;
-}
-
 static void kbr_expiry_load_jumps(struct kbr_broker *broker)
 {
 	size_t len;
@@ -73,8 +60,8 @@ static void kbr_expiry_note_jump(struct kbr_broker *broker, s64 now_ms, s64 jump
 
 void kbr_expiry_start(struct kbr_broker *broker)
 {
-	s64 last_ms = kbr_expiry_written_ms(broker, KBR_RECOVERY_CHECKPOINT) ?: kbr_clock_now_ms();
-	s64 jumped_ms = kbr_expiry_written_ms(broker, KBR_CLOCK_FILE);
+	s64 last_ms = kbr_dir_mtime_ms(broker->dir, KBR_RECOVERY_CHECKPOINT) ?: kbr_clock_now_ms();
+	s64 jumped_ms = kbr_dir_mtime_ms(broker->dir, KBR_CLOCK_FILE);
 	s64 now_ms = kbr_clock_now_ms(), boot_ms = kbr_clock_boot_ms();
 	long long ahead_ms = 0, believed_ms = 0;
 	size_t len;

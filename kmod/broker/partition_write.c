@@ -402,31 +402,6 @@ static bool kbr_partition_may_attach(const struct kbr_partition *part)
 		state == KBROKER_REMOTE_STATE_FAILING);
 }
 
-/* Count the records of @append that the next retention check may delete, because of their age. */
-static void kbr_partition_count_expired(struct kbr_topic *topic, const struct kbr_append *append)
-{
-	const struct kbr_log_config *config = &topic->config.log;
-	s64 retention_ms = READ_ONCE(config->retention_ms);
-	struct kbr_topic_mishaps *mishaps = &topic->mishaps;
-	unsigned int i;
-
-	if (retention_ms < 0 || !READ_ONCE(config->retain) ||
-	    (READ_ONCE(config->hold) && READ_ONCE(config->hold_ms)))
-		return;
-	for (i = 0; i < append->batches; i++) {
-		const struct kbr_batch *batch = &append->verdicts[i].batch;
-		s64 age_ms = batch->max_timestamp < 0 ? 0 : append->now_ms - batch->max_timestamp;
-
-		if (likely(age_ms <= retention_ms))
-			continue;
-		if (age_ms > READ_ONCE(mishaps->expired_oldest_ms) ||
-		    kbr_clock_mono_ms() - READ_ONCE(mishaps->expired_ms) > 24 * 3600 * MSEC_PER_SEC)
-			WRITE_ONCE(mishaps->expired_oldest_ms, age_ms);
-		WRITE_ONCE(mishaps->expired_ms, kbr_clock_mono_ms());
-		atomic64_add(batch->records_count, &mishaps->expired);
-	}
-}
-
 int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 {
 	struct kbr_topic *topic = part->topic;
@@ -491,9 +466,6 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	}
 	if (unlikely(err == -ENOSPC) && kbr_topic_gone(topic))
 		err = -ENODEV;
-	/* A mirror or a restore only copies records that their source has kept for so long. */
-	if (!err && !append.duplicate && !append.mirror)
-		kbr_partition_count_expired(topic, &append);
 out:
 	if (append.batches > 1)
 		kvfree(append.verdicts);

@@ -319,7 +319,7 @@ static int kbr_replica_begin_before(struct kbr_partition *part, void *buf, size_
  */
 static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t len,
 				   s32 leader_epoch, s64 hw, struct kbr_batch_verdict *verdicts,
-				   s64 *end, size_t *used)
+				   s64 age_ms, s64 *end, size_t *used)
 {
 	struct kbr_append append = {
 		.buf = buf,
@@ -328,6 +328,7 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 		.syncs = !READ_ONCE(part->topic->config.flush_async),
 		.follows = *end,
 		.now_ms = kbr_clock_now_ms(),
+		.age_ms = age_ms,
 	};
 	bool markers = false;
 	int size, err;
@@ -400,7 +401,7 @@ int kbr_replica_adopt_producers(struct kbr_partition *part, s32 leader_epoch,
 }
 
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
-		       s64 hw, s64 start)
+		       s64 hw, s64 start, s64 age_ms)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_batch_verdict *verdicts = NULL;
@@ -426,7 +427,7 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 			end = kbr_log_end(&part->log);
 		if (!err && len)
 			err = kbr_replica_append_some(part, buf + at, len - at, leader_epoch, hw,
-						      verdicts, &end, &used);
+						      verdicts, age_ms, &end, &used);
 		at += used;
 	} while (!err && used && at < len);
 	if (at)

@@ -18,6 +18,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  * @leader_epoch: the leader epoch in which they were fetched
  * @hw: the leader's high watermark
  * @start: the first offset on the leader's disk
+ * @age_ms: see &struct kbr_append
  *
  * Checks each batch as a client's is checked, but keeps its offsets and epoch. Requests a sync. With @len 0, only the
  * high watermark and the log start are updated.
@@ -28,7 +29,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  * gone.
  */
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
-		       s64 hw, s64 start);
+		       s64 hw, s64 start, s64 age_ms);
 /** kbr_replica_follow_tier() - adopt the remote offsets and history in @fetched; 0 or -errno */
 int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
 			    const struct kbr_fetched_part *fetched);

@@ -48,18 +48,12 @@ struct kbr_handle_counts {
  * struct kbr_topic_mishaps - losses of records that their writers may not have noticed
  * @pipe_error: negative errno of the last failed close() of a device; 0 none
  * @pipe_ms: monotonic time of that close
- * @expired: number of records that were older than retention.ms when they were appended
- * @expired_ms: monotonic time of the last such append
- * @expired_oldest_ms: the greatest age that such a batch had
  *
  * The fields only serve reports, so each is read and written once, without a lock or an order.
  */
 struct kbr_topic_mishaps {
 	int pipe_error;
 	s64 pipe_ms;
-	atomic64_t expired;
-	s64 expired_ms;
-	s64 expired_oldest_ms;
 };
 
 /**

@@ -244,9 +244,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "retention.bytes", "log.retention.bytes", KBR_CONFIG_S64, TOPIC(log.retention_bytes),
 	  -1, S64_MAX, -1 },
 	/*
-	 * The time to retain records. A segment is deleted once its newest record is older than
-	 * this, or later if the clock has jumped or ``retention.hold.groups`` holds the segment. -1
-	 * means no limit.
+	 * The time to retain records. A segment is deleted once this has passed since both its last
+	 * record's arrival and its newest timestamp, or later if the clock has jumped or
+	 * ``retention.hold.groups`` holds the segment. -1 means no limit.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),
 	  -1, S64_MAX, 168 * KBR_HOUR_MS },

@@ -304,7 +304,7 @@ static int kbr_link_append(struct kbr_link *link, struct kbr_link_part *lp,
 	kbr_fetched_trim(&records, end);
 	len = max(records.len, 0);
 	err = kbr_replica_append(lp->part, (void *)records.at, len, lp->epoch, fetched->hw,
-				 fetched->start);
+				 fetched->start, fetched->age_ms);
 	if (err)
 		return err;
 	link->stats.bytes += len;

@@ -21,17 +21,11 @@ static_assert(KBR_TOPIC_PARTITIONS_MAX - 1 == KBROKER_PARTITION_MAX);
 
 static int kbr_nl_topic_fill_mishaps(struct sk_buff *skb, const struct kbr_topic_mishaps *mishaps)
 {
-	s64 pipe_ms = READ_ONCE(mishaps->pipe_ms), expired_ms = READ_ONCE(mishaps->expired_ms);
-	s64 expired = atomic64_read(&mishaps->expired), now_ms = kbr_clock_mono_ms();
+	s64 pipe_ms = READ_ONCE(mishaps->pipe_ms), now_ms = kbr_clock_mono_ms();
 	int err = READ_ONCE(mishaps->pipe_error);
 
 	if (err && (kbr_nl_put_u32(skb, KBROKER_A_TOPIC_PIPE_ERROR, -err) ||
 		    kbr_nl_put_u64(skb, KBROKER_A_TOPIC_PIPE_ERROR_AGE_MS, now_ms - pipe_ms)))
-		return -EMSGSIZE;
-	if (expired && (kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_RECORDS, expired) ||
-			kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_AGE_MS, now_ms - expired_ms) ||
-			kbr_nl_put_u64(skb, KBROKER_A_TOPIC_EXPIRED_OLDEST_MS,
-				       READ_ONCE(mishaps->expired_oldest_ms))))
 		return -EMSGSIZE;
 	return 0;
 }

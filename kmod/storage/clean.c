@@ -576,6 +576,23 @@ static int kbr_clean_map(struct kbr_log *log, struct kbr_cleaning *c, size_t *by
 
 /* ---- writing ---- */
 
+#define KBR_CLEAN_PERIODS	8
+
+/*
+ * A merged segment is as young as its last source, so repeated merges would keep records from
+ * expiring. Each stays within one of the fixed periods into which the retention time is divided.
+ */
+static bool kbr_clean_may_merge(struct kbr_log *log, struct kbr_segment *a, struct kbr_segment *b)
+{
+	s64 ms = READ_ONCE(log->config->retention_ms);
+
+	if (ms < 0 || !READ_ONCE(log->config->retain))
+		return true;
+	ms = div_s64(ms, KBR_CLEAN_PERIODS) + 1;
+	return div64_s64(kbr_log_written_ms(log, a), ms) ==
+	       div64_s64(kbr_log_written_ms(log, b), ms);
+}
+
 /*
  * Add the next segment to the sources if it fits after the @written bytes of output. Returns false if the new
  * segment ends here or, if there are no sources yet, if the pass is complete.
@@ -597,7 +614,8 @@ static bool kbr_clean_gather(struct kbr_log *log, struct kbr_cleaning *c, u64 wr
 	if (!seg)
 		return false;
 	if (next > c->end || (c->sources && (written + seg->size > bytes_max ||
-					     next - 1 - c->source[0]->base > S32_MAX))) {
+					     next - 1 - c->source[0]->base > S32_MAX ||
+					     !kbr_clean_may_merge(log, c->source[0], seg)))) {
 		kbr_segment_put(seg);
 		return false;
 	}
@@ -812,7 +830,7 @@ static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 		c->at = next;
 		return kbr_clean_drop_out(log, c, true) ?: 1;
 	}
-	err = kbr_cleaned_finish(c->out);
+	err = kbr_cleaned_finish(c->out, kbr_log_written_ms(log, c->source[c->sources - 1]));
 	if (!err)
 		err = kbr_clean_publish(log, c);
 	/* Retention has removed a source meanwhile. Start again with the remaining segments. */

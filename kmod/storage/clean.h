@@ -81,8 +81,8 @@ struct kbr_cleaned *kbr_cleaned_create(struct kbr_log *log, s64 base, struct kbr
 int kbr_cleaned_add(struct kbr_cleaned *out, const struct kbr_batch *batch, const void *buf);
 /** kbr_cleaned_add_txn() - index an aborted transaction whose marker was just appended */
 int kbr_cleaned_add_txn(struct kbr_cleaned *out, const struct kbr_txn_aborted *txn);
-/** kbr_cleaned_finish() - write the remaining data and sync the files */
-int kbr_cleaned_finish(struct kbr_cleaned *out);
+/** kbr_cleaned_finish() - write the remaining data, set the mtime unless S64_MAX, and sync */
+int kbr_cleaned_finish(struct kbr_cleaned *out, s64 written_ms);
 /** kbr_cleaned_destroy() - close the files, and put @out->seg unless the caller has taken it */
 void kbr_cleaned_destroy(struct kbr_cleaned *out);
 

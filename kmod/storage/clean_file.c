@@ -158,7 +158,7 @@ int kbr_cleaned_add_txn(struct kbr_cleaned *out, const struct kbr_txn_aborted *t
 	return err ?: kbr_aborted_list_add(&out->aborted, txn);
 }
 
-int kbr_cleaned_finish(struct kbr_cleaned *out)
+int kbr_cleaned_finish(struct kbr_cleaned *out, s64 written_ms)
 {
 	struct kbr_file *file[4] = { out->file, out->index, out->time, out->txn };
 	int errs[4], err;
@@ -172,6 +172,8 @@ int kbr_cleaned_finish(struct kbr_cleaned *out)
 	err = kbr_cleaned_flush_index(out);
 	if (err)
 		return err;
+	if (written_ms < S64_MAX)
+		kbr_file_set_mtime(out->file, written_ms);
 	out->seg->synced = out->seg->size;
 	out->seg->flushed = out->seg->size;
 	err = kbr_aborts_adopt(out->seg, &out->aborted);

@@ -90,9 +90,22 @@ s64 kbr_file_mtime_ms(struct kbr_file *file)
 	return file->ops->mtime_ms(file);
 }
 
+void kbr_file_set_mtime(struct kbr_file *file, s64 ms)
+{
+	file->ops->set_mtime(file, ms);
+}
+
 int kbr_file_truncate(struct kbr_file *file, loff_t size)
 {
 	return file->ops->truncate(file, size);
+}
+
+int kbr_file_shorten(struct kbr_file *file, loff_t size, s64 mtime_ms)
+{
+	int err = kbr_file_truncate(file, size);
+
+	kbr_file_set_mtime(file, mtime_ms);
+	return err;
 }
 
 void kbr_file_start_sync(struct kbr_file *file, loff_t pos, size_t len)
@@ -191,6 +204,18 @@ loff_t kbr_dir_file_size(struct kbr_dir *dir, const char *path)
 	ret = kbr_file_size(file);
 	kbr_file_close(file);
 	return ret;
+}
+
+s64 kbr_dir_mtime_ms(struct kbr_dir *dir, const char *path)
+{
+	struct kbr_file *file;
+	s64 ms;
+
+	if (kbr_file_open(dir, path, KBR_FILE_RDONLY, &file))
+		return 0;
+	ms = kbr_file_mtime_ms(file);
+	kbr_file_close(file);
+	return ms;
 }
 
 int kbr_dir_stat_space(struct kbr_dir *dir, u64 *total, u64 *avail)

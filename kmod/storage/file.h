@@ -67,6 +67,7 @@ struct kbr_file_ops {
 	bool (*write_cached)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	loff_t (*size)(struct kbr_file *file);
 	s64 (*mtime_ms)(struct kbr_file *file);
+	void (*set_mtime)(struct kbr_file *file, s64 ms);
 	int (*truncate)(struct kbr_file *file, loff_t size);
 	void (*start_sync)(struct kbr_file *file, loff_t pos, size_t len);
 	int (*sync)(struct kbr_file *file);
@@ -168,7 +169,11 @@ int kbr_file_write_synced(struct kbr_file *file, const void *buf, size_t len, lo
 bool kbr_file_write_cached(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 loff_t kbr_file_size(struct kbr_file *file);
 s64 kbr_file_mtime_ms(struct kbr_file *file);
+/** kbr_file_set_mtime() - backdate the last write; a failure or a crash leaves the later time */
+void kbr_file_set_mtime(struct kbr_file *file, s64 ms);
 int kbr_file_truncate(struct kbr_file *file, loff_t size);
+/** kbr_file_shorten() - like kbr_file_truncate(), but the file's mtime is @mtime_ms afterwards */
+int kbr_file_shorten(struct kbr_file *file, loff_t size, s64 mtime_ms);
 /** kbr_file_start_sync() - begin to write a range back, so that a later sync has less to do */
 void kbr_file_start_sync(struct kbr_file *file, loff_t pos, size_t len);
 /** kbr_file_sync() - data, and the metadata needed to read it, are on stable storage when it returns 0 */
@@ -230,6 +235,8 @@ int kbr_dir_sync_all(struct kbr_dir *dir);
 bool kbr_dir_is_exposed(struct kbr_dir *dir);
 /** kbr_dir_file_size() - return the size of the file that has the name @path now, or -errno */
 loff_t kbr_dir_file_size(struct kbr_dir *dir, const char *path);
+/** kbr_dir_mtime_ms() - return the mtime of the file @path, or 0 if it is unknown */
+s64 kbr_dir_mtime_ms(struct kbr_dir *dir, const char *path);
 int kbr_dir_stat_space(struct kbr_dir *dir, u64 *total, u64 *avail);
 
 #endif /* _KBR_STORAGE_FILE_H */

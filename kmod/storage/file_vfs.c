@@ -702,7 +702,27 @@ static s64 kbr_vfs_mtime_ms(struct kbr_file *f)
 {
 	struct timespec64 ts = kbr_inode_mtime(file_inode(kbr_vfs_file(f)->filp));
 
+	/* Writes in place get their time from the next sync. */
+	if (READ_ONCE(kbr_vfs_file(f)->tail))
+		ktime_get_real_ts64(&ts);
 	return ts.tv_sec * MSEC_PER_SEC + ts.tv_nsec / NSEC_PER_MSEC;
+}
+
+static void kbr_vfs_set_mtime(struct kbr_file *f, s64 ms)
+{
+	struct iattr attr = { .ia_valid = ATTR_MTIME | ATTR_MTIME_SET | ATTR_CTIME };
+	struct file *filp = kbr_vfs_file(f)->filp;
+	const struct cred *old;
+
+	if (ms < 0 || ms > KTIME_MAX / NSEC_PER_MSEC || mnt_want_write_file(filp))
+		return;
+	attr.ia_mtime = ns_to_timespec64(ms * NSEC_PER_MSEC);
+	old = override_creds(kbr_vfs_dir(f->dir)->cred);
+	inode_lock(file_inode(filp));
+	notify_change(kbr_mnt_idmap(filp->f_path.mnt), filp->f_path.dentry, &attr, NULL);
+	inode_unlock(file_inode(filp));
+	revert_creds(old);
+	mnt_drop_write_file(filp);
 }
 
 static int kbr_vfs_truncate_fn(void *arg)
@@ -751,6 +771,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.write_cached = kbr_vfs_write_cached,
 	.size = kbr_vfs_size,
 	.mtime_ms = kbr_vfs_mtime_ms,
+	.set_mtime = kbr_vfs_set_mtime,
 	.truncate = kbr_vfs_truncate,
 	.start_sync = kbr_vfs_start_sync,
 	.sync = kbr_vfs_sync,

@@ -170,11 +170,11 @@ static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 
 	if (!READ_ONCE(file->tail))
 		return;
+	if (sb_start_write_trylock(sb)) {
+		file_update_time(file->filp);
+		sb_end_write(sb);
+	}
 	kbr_vfs_set_tail(file, NULL);
-	if (!sb_start_write_trylock(sb))
-		return;
-	file_update_time(file->filp);
-	sb_end_write(sb);
 }
 
 /*

@@ -38,6 +38,13 @@
 /* Segments that are synced with one call, and so are their directories */
 #define KBR_RESTORE_SYNCS	32
 
+/*
+ * A replay must not make records younger by the time that the broker was down. A busy log's segment
+ * is flushed often, and an idle log loses its marker. So an entry is at most this much newer than
+ * the later of these two files.
+ */
+#define KBR_RESTORE_LAG_MS	(3600 * MSEC_PER_SEC)
+
 /**
  * struct kbr_restore_log - a directory with a marker
  * @node: in kbr_restore.logs
@@ -48,6 +55,8 @@
  * @first: the first segment that has entries, or S64_MAX
  * @newest: the directory's last segment
  * @end: the highest offset in the token's entries and receipts
+ * @joined_ms: the mtime of the marker file, or 0
+ * @written_ms: the latest mtime that the entries can give @file
  * @gaps: kbr_journal_reader.gaps at the last of these
  * @content: of the marker file; zeros if it has none
  * @stale: the marker file is of another time, so the entries are not written
@@ -64,6 +73,8 @@ struct kbr_restore_log {
 	s64 first;
 	s64 newest;
 	s64 end;
+	s64 joined_ms;
+	s64 written_ms;
 	u32 gaps;
 	u8 content[KBR_JOURNAL_MARKER_LEN];
 	bool stale;
@@ -151,8 +162,19 @@ static int kbr_restore_open(struct kbr_restore *restore, struct kbr_restore_log 
 	if (err)
 		return err;
 	log->base = entry->base;
+	log->written_ms = max(kbr_file_mtime_ms(log->file), log->joined_ms) + KBR_RESTORE_LAG_MS;
 	kbr_file_sync(log->file);
 	return kbr_file_invalidate(log->file, entry->pos);
+}
+
+static int kbr_restore_put(struct kbr_restore_log *log, const struct kbr_journal_entry *entry,
+			   loff_t pos)
+{
+	int err = kbr_file_write(log->file, entry->bytes, entry->len, pos);
+
+	if (kbr_file_mtime_ms(log->file) > log->written_ms)
+		kbr_file_set_mtime(log->file, log->written_ms);
+	return err;
 }
 
 static int kbr_restore_write(struct kbr_restore *restore, struct kbr_restore_log *log,
@@ -170,7 +192,7 @@ static int kbr_restore_write(struct kbr_restore *restore, struct kbr_restore_log
 	    !memcmp(restore->old, entry->bytes, entry->len))
 		return 0;
 	restore->bytes += entry->len;
-	return kbr_file_write(log->file, entry->bytes, entry->len, entry->pos);
+	return kbr_restore_put(log, entry, entry->pos);
 }
 
 /* The next directory after @log (NULL: the first one) that has the marker file of @token */
@@ -258,7 +280,7 @@ static int kbr_restore_torn_entry(struct kbr_journal_reader *reader,
 	log->err = kbr_restore_close(log) ?: kbr_restore_open(restore, log, entry);
 	pos = log->err ? 0 : kbr_file_size(log->file);
 	if (pos && pos + KBR_BATCH_HEADER_LEN + entry->len <= KBR_SEGMENT_BYTES_MAX)
-		kbr_file_write(log->file, entry->bytes, entry->len, pos + KBR_BATCH_HEADER_LEN);
+		kbr_restore_put(log, entry, pos + KBR_BATCH_HEADER_LEN);
 	return 0;
 }
 
@@ -400,6 +422,7 @@ static void kbr_restore_read_marker(struct kbr_restore *restore, struct kbr_log_
 		memcpy(log->content, text, len);
 		kvfree(text);
 	}
+	log->joined_ms = path ? kbr_dir_mtime_ms(restore->dir, path) : 0;
 	kfree(path);
 	log->newest = restore->listing->newest;
 	log->stale = !start->announced || (start->id && log->token >> 32 != start->id);

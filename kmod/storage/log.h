@@ -688,6 +688,7 @@ struct kbr_origin {
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
  * @now_ms: append time
+ * @age_ms: for a follower that is behind: how long ago the batches reached the leader; or 0
  * @base_offset: out: offset of the first record
  * @last_offset: out: offset of the last record
  * @log_append_time: out: ms or -1
@@ -715,6 +716,7 @@ struct kbr_append {
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
 	s64 now_ms;
+	s64 age_ms;
 	s64 base_offset;
 	s64 last_offset;
 	s64 log_append_time;

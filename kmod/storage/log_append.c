@@ -266,6 +266,12 @@ static s64 kbr_log_age_ms_locked(struct kbr_log *log, s64 timestamp, s64 now_ms)
 	return timestamp < seg->first_timestamp ? 0 : timestamp - seg->first_timestamp;
 }
 
+/* When the batches of @append reached the leader */
+static s64 kbr_append_arrived_ms(const struct kbr_append *append)
+{
+	return max(append->now_ms - append->age_ms, 0LL);
+}
+
 /* Kafka's conditions for a new segment */
 static bool kbr_append_must_roll(struct kbr_log *log, const struct kbr_log_appending *a)
 {
@@ -275,6 +281,9 @@ static bool kbr_append_must_roll(struct kbr_log *log, const struct kbr_log_appen
 	s64 segment_ms = kbr_log_segment_ms(config);
 	u32 bytes_max = min_t(u32, READ_ONCE(config->segment_bytes), KBR_SEGMENT_BYTES_MAX);
 
+	/* A copy must not put records into one segment that have arrived far apart. */
+	if (unlikely(a->append->age_ms))
+		age = max(age, kbr_append_arrived_ms(a->append) - seg->created_ms);
 	return seg->size &&
 	       (seg->size + a->len > bytes_max ||
 		age > segment_ms - min_t(s64, seg->jitter_ms, segment_ms) ||
@@ -400,19 +409,31 @@ void kbr_log_note_cut_back_locked(struct kbr_log *log, struct kbr_segment *seg,
 
 /* Truncate the remains of a failed write, which recovery would otherwise find. Consumes the reference to @files. */
 static void kbr_append_cut_back(struct kbr_log *log, struct kbr_segment *seg,
-				struct kbr_files *files)
+				struct kbr_files *files, s64 written_ms)
 {
-	if (kbr_file_truncate(files->log, seg->size))
+	if (kbr_file_shorten(files->log, seg->size, written_ms))
 		WRITE_ONCE(log->stopped, -EIO);
 	else
 		kbr_prealloc_forget(log);
 	kbr_log_note_cut_back_locked(log, seg, files);
 }
 
+/* Give @seg, whose @file had the time @written_ms, the age of the batches that were just copied. */
+static noinline void kbr_append_backdate(struct kbr_segment *seg, struct kbr_file *file,
+					 const struct kbr_append *append, s64 written_ms)
+{
+	s64 ms = kbr_append_arrived_ms(append);
+
+	if (!seg->size)
+		seg->created_ms = ms;
+	kbr_file_set_mtime(file, seg->size ? max(ms, written_ms) : ms);
+}
+
 static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_segment *seg = kbr_log_active_locked(log);
 	struct kbr_files *files = kbr_files_get(log, seg);
+	s64 written_ms;
 	int err;
 
 	if (IS_ERR(files))
@@ -424,17 +445,20 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 			return err;
 		}
 	}
+	written_ms = kbr_file_mtime_ms(files->log);
 	files->log->privileged = a->append->privileged;
 	err = kbr_file_write(files->log, a->buf, a->len, seg->size);
 	files->log->privileged = false;
 	if (err) {
-		kbr_append_cut_back(log, seg, files);
+		kbr_append_cut_back(log, seg, files, written_ms);
 		return err;
 	}
 	kbr_append_note(log, seg, a);
 	kbr_prealloc_count(&log->prealloc, a->len);
-	if (unlikely(kbr_prealloc_is_wanted(&log->prealloc, log->env->prealloc_appends)) &&
-	    seg->size + a->len > log->prealloc_end)
+	if (unlikely(a->append->age_ms))
+		kbr_append_backdate(seg, files->log, a->append, written_ms);
+	else if (unlikely(kbr_prealloc_is_wanted(&log->prealloc, log->env->prealloc_appends)) &&
+		 seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
 	/* Start writeback before publishing, so that its error is recorded before a round covers these bytes. */
 	if (unlikely(a->len > KBR_JOURNAL_ENTRY_MAX) && a->append->syncs)
@@ -547,6 +571,7 @@ static int kbr_log_try_room(struct kbr_log *log, const void *buf, size_t len)
 {
 	struct kbr_segment *seg;
 	struct kbr_files *files;
+	s64 written_ms;
 	int err;
 
 	mutex_lock(&log->lock);
@@ -563,8 +588,9 @@ static int kbr_log_try_room(struct kbr_log *log, const void *buf, size_t len)
 		err = PTR_ERR(files);
 		goto out;
 	}
+	written_ms = kbr_file_mtime_ms(files->log);
 	err = kbr_file_write(files->log, buf, len, seg->size);
-	kbr_append_cut_back(log, seg, files);
+	kbr_append_cut_back(log, seg, files, written_ms);
 out:
 	mutex_unlock(&log->lock);
 	return err;

@@ -278,6 +278,8 @@ static inline s64 kbr_log_segment_ms(const struct kbr_log_config *config)
 	       min(age, READ_ONCE(config->compaction_lag_ms_max)) : age;
 }
 
+/** kbr_log_written_ms() - when the last record of @seg reached the leader; S64_MAX unknown */
+s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg);
 /** kbr_log_largest_timestamp() - @seg's largest timestamp, or its mtime if no record has one; S64_MAX unknown */
 s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg);
 

@@ -6,6 +6,9 @@
  * renamed and unlinked later, without the lock, one after the other; each
  * rename is synced before the next, so that the segments that are left after a
  * crash have no gap.
+ *
+ * The mtime of a segment's file is the time at which its last record reached the leader. Whatever
+ * copies or shortens the file keeps that time; see kbr_log_is_aged().
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -148,21 +151,28 @@ int kbr_log_unlink_doomed(struct kbr_log *log)
 	return kbr_log_reap(log, S64_MAX);
 }
 
-/* When the file of @seg was last written; S64_MAX: not known */
-static s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg)
+s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg)
 {
-	struct kbr_files *files;
+	struct kbr_files *files = kbr_files_get(log, seg);
 	s64 timestamp;
 
-	/* Only a sync sets the file's time after writes that replace zeros. */
-	if (data_race(seg->flushed < seg->synced))
-		return S64_MAX;
-	files = kbr_files_get(log, seg);
 	if (IS_ERR(files))
 		return S64_MAX;
 	timestamp = kbr_file_mtime_ms(files->log);
 	kbr_files_put(files);
 	return timestamp;
+}
+
+/* Like kbr_log_written_ms(), but cached, so that checks do not open files while appends wait. */
+static s64 kbr_log_successor_ms(struct kbr_log *log, const struct kbr_segment_list *list,
+				unsigned int i)
+{
+	struct kbr_segment *seg = list->seg[i];
+	s64 ms = (s64)seg->written_s * MSEC_PER_SEC ?: kbr_log_written_ms(log, seg);
+
+	if (i + 1 < list->count && ms > 0 && ms < (s64)U32_MAX * MSEC_PER_SEC)
+		seg->written_s = DIV_ROUND_UP_ULL(ms, MSEC_PER_SEC);
+	return ms;
 }
 
 s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg)
@@ -191,10 +201,29 @@ static bool kbr_log_has_aged(struct kbr_log *log, const struct kbr_segment_list 
 		 */
 		if (++i == list->count)
 			break;
-		ms = (s64)list->seg[i]->written_s * MSEC_PER_SEC ?: kbr_log_written_ms(log, list->seg[i]);
-		/* Cache the mtime, so that later checks do not open all these files while appends wait. */
-		if (i + 1 < list->count && ms > 0 && ms < (s64)U32_MAX * MSEC_PER_SEC)
-			list->seg[i]->written_s = DIV_ROUND_UP_ULL(ms, MSEC_PER_SEC);
+		ms = kbr_log_successor_ms(log, list, i);
+	}
+	return false;
+}
+
+/* Are both the newest timestamp of segment @i and its last arrival older than @limit_ms? */
+static bool kbr_log_is_aged(struct kbr_log *log, const struct kbr_segment_list *list,
+			    unsigned int i, s64 now_ms, s64 limit_ms)
+{
+	s64 ms = kbr_log_largest_timestamp(log, list->seg[i]);
+
+	if (!kbr_log_has_aged(log, list, i, ms, now_ms, limit_ms))
+		return false;
+	if (kbr_log_has_aged(log, list, i, kbr_log_written_ms(log, list->seg[i]), now_ms, limit_ms))
+		return true;
+	/*
+	 * A crash or a clock that was ahead can leave a file with too late a time. Its records
+	 * arrived before those of the next segment that is not from the future.
+	 */
+	while (++i < list->count) {
+		ms = kbr_log_successor_ms(log, list, i);
+		if (ms <= now_ms)
+			return kbr_log_has_aged(log, list, i, ms, now_ms, limit_ms);
 	}
 	return false;
 }
@@ -206,15 +235,9 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 	bool held = !finished && READ_ONCE(log->config->hold);
 	s64 hold_ms = held ? READ_ONCE(log->config->hold_ms) : 0;
 	s64 retention_ms = READ_ONCE(log->config->retention_ms);
-	struct kbr_segment *seg = list->seg[i];
 
-	if (retention_ms < 0 || hold_ms < 0 ||
-	    !kbr_log_has_aged(log, list, i, kbr_log_largest_timestamp(log, seg), now_ms,
-			      max(retention_ms, hold_ms)))
-		return false;
-	/* Imported records are old when they arrive, so a hold also counts from the last write. */
-	return !hold_ms ||
-	       kbr_log_has_aged(log, list, i, kbr_log_written_ms(log, seg), now_ms, hold_ms);
+	return retention_ms >= 0 && hold_ms >= 0 &&
+	       kbr_log_is_aged(log, list, i, now_ms, max(retention_ms, hold_ms));
 }
 
 /* May local retention remove segment @i of @list, which ends at @next? @total is the log's size. */

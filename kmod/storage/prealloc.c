@@ -80,7 +80,7 @@ int kbr_prealloc_trim(struct kbr_log *log)
 	files = kbr_files_get(log, seg);
 	if (IS_ERR(files))
 		return PTR_ERR(files);
-	err = kbr_file_truncate(files->log, seg->size);
+	err = kbr_file_shorten(files->log, seg->size, kbr_file_mtime_ms(files->log));
 	if (err) {
 		kbr_files_put(files);
 		return err;

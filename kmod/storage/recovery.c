@@ -609,7 +609,7 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 		if (!zeros)
 			rec->report->cut_bytes += seg->size - pos;
 		/* the walk made index entries for good batches only */
-		err = kbr_file_truncate(files->log, pos);
+		err = kbr_file_shorten(files->log, pos, kbr_file_mtime_ms(files->log));
 		seg->size = pos;
 		seg->synced = pos;
 		seg->flushed = pos;

@@ -549,7 +549,8 @@ int kbr_segment_cut(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u3
 	if (IS_ERR(files))
 		return PTR_ERR(files);
 	/* Truncate the log first: an index that points beyond the log's end is detected, but excess records are not. */
-	err = kbr_file_truncate(files->log, pos);
+	err = kbr_file_shorten(files->log, pos, kbr_file_mtime_ms(files->log));
+	seg->written_s = 0;
 	if (!err)
 		kbr_prealloc_forget(log);
 	/* A sealed segment's size is taken from its file, so a crash must not undo the truncation. */

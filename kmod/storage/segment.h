@@ -56,7 +56,8 @@
  * @max_timestamp: largest timestamp, -1 none, KBR_TIME_UNKNOWN not loaded (READ_ONCE; written under
  *	log->lock, or once by the thread that loads it)
  * @max_timestamp_offset: last offset of the batch with @max_timestamp; accessed like @max_timestamp
- * @created_ms: creation time (constant); for a doomed segment, the time of its removal (log->lock)
+ * @created_ms: creation time, or the arrival of a follower's first batch at the leader; for a
+ *	doomed segment, the time of its removal (log->lock)
  * @written_s: mtime of the closed segment in seconds, cached by retention; else 0 (log->lock)
  * @collecting: the running sync includes this segment (log->tail)
  * @cut_back: the file was truncated, and the truncation is not durable yet (log->tail)

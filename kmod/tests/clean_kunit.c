@@ -563,6 +563,32 @@ static void clean_test_newest(struct kunit *test)
 }
 
 /* A tombstone goes a day after compaction came to it, and then what it deletes is gone, too. */
+/* With "compact,delete", records expire by their arrival, although they were rewritten later. */
+static void clean_test_age(struct kunit *test)
+{
+	struct clean *c = clean_begin(test, 0, 10);
+	struct kbr_log *log = &c->fix->log;
+	s64 day, now_ms;
+
+	c->fix->config.retain = true;
+	c->fix->config.retention_ms = 7 * CLEAN_DAY_MS;
+	kbr_clock_set_fake(&now_ms);
+	for (day = 100; day <= 104; day += 2) {
+		WRITE_ONCE(now_ms, day * CLEAN_DAY_MS);
+		clean_fill(test, c, 10, 5);
+		KUNIT_EXPECT_EQ(test, kbr_log_roll(log, 0), 0);
+	}
+	WRITE_ONCE(now_ms, 106 * CLEAN_DAY_MS);
+	clean_checkpoint(c);
+	KUNIT_EXPECT_EQ(test, clean_pass(c, 1000), 0);
+	KUNIT_EXPECT_EQ(test, clean_segments(c), 4);
+	for (day = 107; day <= 111; day += 2) {
+		KUNIT_EXPECT_EQ(test, kbr_log_retain(log, c->acked, day * CLEAN_DAY_MS), 0);
+		KUNIT_EXPECT_EQ(test, kbr_log_retain(log, c->acked, day * CLEAN_DAY_MS + 1), 1);
+	}
+	kbr_clock_set_fake(NULL);
+}
+
 static void clean_test_tombstones(struct kunit *test)
 {
 	struct clean *c = clean_begin(test, 100, 10);
@@ -1377,6 +1403,7 @@ static void clean_test_pieces(struct kunit *test)
 static struct kunit_case clean_cases[] = {
 	KUNIT_CASE(clean_test_keymap),
 	KUNIT_CASE(clean_test_newest),
+	KUNIT_CASE(clean_test_age),
 	KUNIT_CASE(clean_test_tombstones),
 	KUNIT_CASE(clean_test_little_memory),
 	KUNIT_CASE(clean_test_steps_unpacked),

@@ -36,6 +36,14 @@ static void log_fill(struct kunit *test, unsigned int n, s64 timestamp)
 				end + 10 * i);
 }
 
+static void log_set_clock(s64 ms)
+{
+	static s64 now_ms;
+
+	WRITE_ONCE(now_ms, ms);
+	kbr_clock_set_fake(&now_ms);
+}
+
 static unsigned int log_segments(struct kunit *test)
 {
 	struct fix *fix = test->priv;
@@ -276,6 +284,7 @@ static void log_retains_by_time(struct kunit *test)
 	struct fix *fix = test->priv;
 
 	fix->config.retention_ms = 1000;
+	log_set_clock(5000);
 	log_fill(test, 60, 5000);
 	/* the last timestamps of the segments: 5139, 5279, 5419, 5559, 5599 */
 	KUNIT_EXPECT_EQ(test, kbr_log_retain(&fix->log, 600, 6139), 0);
@@ -292,6 +301,129 @@ static void log_retains_by_time(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_retain(&fix->log, 600, 9999), 0);
 	log_fill(test, 1, 20000);
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 10LL);
+}
+
+#define LOG_DAY_MS	(24 * 3600 * 1000LL)
+/* When the records of the following tests arrive, whose timestamps are from 1970 */
+#define LOG_ARRIVAL_MS	(100 * LOG_DAY_MS)
+
+/* Apply a retention of seven days, @ms after LOG_ARRIVAL_MS. Returns the log start. */
+static s64 log_start_after(struct kunit *test, s64 ms)
+{
+	struct fix *fix = test->priv;
+	s64 end = kbr_log_end(&fix->log);
+
+	fix->config.retention_ms = 7 * LOG_DAY_MS;
+	log_set_clock(LOG_ARRIVAL_MS + ms);
+	KUNIT_EXPECT_GE(test, kbr_log_retain(&fix->log, end, LOG_ARRIVAL_MS + ms), 0);
+	return kbr_log_start(&fix->log);
+}
+
+static void log_ages_from_arrival(struct kunit *test)
+{
+	log_set_clock(LOG_ARRIVAL_MS);
+	log_fill(test, 14, 5000);
+	log_set_clock(LOG_ARRIVAL_MS + LOG_DAY_MS);
+	log_fill(test, 20, 5000);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + 1), 140);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 8 * LOG_DAY_MS), 140);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 8 * LOG_DAY_MS + 1), 340);
+}
+
+/* Neither a truncation, nor a failed write, nor the removal of a torn tail renews the age. */
+static void log_ages_despite_cuts(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+	struct kbr_file *file;
+
+	log_set_clock(LOG_ARRIVAL_MS);
+	log_fill(test, 5, 5000);
+	log_set_clock(LOG_ARRIVAL_MS + LOG_DAY_MS);
+	KUNIT_ASSERT_EQ(test, kbr_log_truncate(&fix->log, 30), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_check_room(&fix->log, fix->buf, 100), 0);
+	kbr_ram_fail(fix->dir, KBR_RAM_WRITE, 0, 1, -ENOSPC, ".log");
+	KUNIT_ASSERT_EQ(test, fix_append_one(fix, 10, 100, 5000), -ENOSPC);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+
+	KUNIT_ASSERT_EQ(test, kbr_file_open(fix->dir, FIX_NAME "/00000000000000000000.log", 0,
+					    &file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_mtime_ms(file), LOG_ARRIVAL_MS);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "torn", 4, kbr_file_size(file)), 0);
+	kbr_file_set_mtime(file, LOG_ARRIVAL_MS);
+	kbr_file_close(file);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 0, 0), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + 1), 30);
+}
+
+/* The journal has the only copy of some records, and the broker is down for days. */
+static void log_ages_despite_replay(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+	struct kbr_file *file;
+	loff_t size = 0;
+	int i;
+
+	fix->journal = true;
+	log_set_clock(LOG_ARRIVAL_MS);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(fix->dir, FIX_NAME "/00000000000000000000.log", 0,
+					    &file), 0);
+	for (i = 0; i < 5; i++) {
+		size = kbr_file_size(file);
+		KUNIT_EXPECT_EQ(test, fix_append_one(fix, 1, 10, 5000), i);
+		KUNIT_EXPECT_EQ(test, fix_commit(fix), 0);
+	}
+	/* The last append has not reached the file, whose time is that of a much earlier one. */
+	KUNIT_EXPECT_EQ(test, kbr_file_shorten(file, size, LOG_ARRIVAL_MS - 5 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_sync(file), 0);
+	kbr_file_close(file);
+	KUNIT_ASSERT_EQ(test, fix_crash(fix, 0), 0);
+	log_set_clock(LOG_ARRIVAL_MS + 3 * LOG_DAY_MS);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 0, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_end(&fix->log), 5);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + LOG_DAY_MS / 12), 5);
+}
+
+/* Files from a clock that was years ahead do not hold up retention. */
+static void log_ages_despite_future_files(struct kunit *test)
+{
+	log_set_clock(LOG_ARRIVAL_MS + 9999 * LOG_DAY_MS);
+	log_fill(test, 42, 5000);
+	log_set_clock(LOG_ARRIVAL_MS);
+	log_fill(test, 1, 5000);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + 1), 430);
+}
+
+/* A follower copies, on day 6, records that have reached its leader on days 0, 2 and 4. */
+static void log_ages_like_leader(struct kunit *test)
+{
+	const struct fix_batch b = { .records = 1, .timestamp = 5000, .producer_id = -1 };
+	struct fix *fix = test->priv;
+	struct kbr_append append;
+	s64 i;
+
+	fix->config.segment_ms = 3 * LOG_DAY_MS;
+	log_set_clock(LOG_ARRIVAL_MS + 6 * LOG_DAY_MS);
+	for (i = 0; i < 3; i++) {
+		fix_reset(fix);
+		KUNIT_ASSERT_TRUE(test, fix_add(fix, &b));
+		kbr_batch_stamp(fix->buf, i, 0);
+		fix->verdicts->batch.base_offset = i;
+		fix->verdicts->batch.leader_epoch = 0;
+		append = (struct kbr_append) {
+			.buf = fix->buf, .len = fix->len, .verdicts = fix->verdicts, .batches = 1,
+			.as_follower = true, .follows = i,
+			.now_ms = kbr_clock_now_ms(), .age_ms = (6 - 2 * i) * LOG_DAY_MS,
+		};
+		KUNIT_ASSERT_EQ(test, kbr_log_append(&fix->log, &append, false), 0);
+	}
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 9 * LOG_DAY_MS), 0);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 9 * LOG_DAY_MS + 1), 2);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 11 * LOG_DAY_MS), 2);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 11 * LOG_DAY_MS + 1), 3);
 }
 
 static void log_retains_by_bytes(struct kunit *test)
@@ -321,6 +453,7 @@ static void log_map_outlives_removal(struct kunit *test)
 	struct kbr_log_slice slice;
 	struct kbr_batch batch;
 
+	log_set_clock(5000);
 	log_fill(test, 60, 5000);
 	KUNIT_ASSERT_EQ(test, kbr_log_map(&fix->log, &pos, S64_MAX, 3000, &slice), 1);
 	fix->config.retention_ms = 0;
@@ -739,6 +872,11 @@ static struct kunit_case log_cases[] = {
 	KUNIT_CASE(log_truncates),
 	KUNIT_CASE(log_delete_records),
 	KUNIT_CASE(log_retains_by_time),
+	KUNIT_CASE(log_ages_from_arrival),
+	KUNIT_CASE(log_ages_despite_cuts),
+	KUNIT_CASE(log_ages_despite_replay),
+	KUNIT_CASE(log_ages_despite_future_files),
+	KUNIT_CASE(log_ages_like_leader),
 	KUNIT_CASE(log_retains_by_bytes),
 	KUNIT_CASE(log_map_outlives_removal),
 	KUNIT_CASE(log_finds_time),

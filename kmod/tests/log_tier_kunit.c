@@ -5,6 +5,7 @@
  */
 #include <kunit/test.h>
 
+#include "base/clock.h"
 #include "tests/lib/log_fixture.h"
 
 /* The time of the first record */
@@ -20,10 +21,12 @@
 
 static int kbr_floor_init(struct kunit *test)
 {
+	static const s64 now_ms = KBR_FLOOR_MS;
 	struct fix *fix = fix_alloc(1);
 
 	if (!fix)
 		return -ENOMEM;
+	kbr_clock_set_fake(&now_ms);
 	test->priv = fix;
 	fix->config.tiered = true;
 	fix->config.retention_ms = -1;
@@ -34,6 +37,7 @@ static void kbr_floor_exit(struct kunit *test)
 {
 	if (test->priv)
 		fix_free(test->priv);
+	kbr_clock_set_fake(NULL);
 }
 
 static struct fix *kbr_floor_fill(struct kunit *test)

@@ -300,7 +300,7 @@ static void kbr_replica_test_deposed(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_replica_truncate(rt.part, rt.state.leader_epoch, &diverging), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 1);
 	len = kbr_rep_batch(&rt, 0, 1, 1, 3);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, 3, 2, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, 3, 2, 0, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 2);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 0, failures[0]), 1);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 1, failures[1]), -EREMOTE);
@@ -340,7 +340,7 @@ static int kbr_rep_follow_numbered(struct kbr_rep_test *rt, s64 offset, s64 id, 
 {
 	size_t len = kbr_rep_numbered(rt, offset, id, sequence);
 
-	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 0, 0);
+	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 0, 0, 0);
 }
 
 /* A replica that has copied a log with removed batches acknowledges only those that it has. */
@@ -478,25 +478,26 @@ static void kbr_replica_test_follow(struct kunit *test)
 	len = kbr_rep_batch(&rt, 0, 0, 3, epoch - 1);
 	len += kbr_rep_batch(&rt, len, 3, 2, epoch);
 	/* the second one is cut off */
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len - 1, epoch, 3, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len - 1, epoch, 3, 0, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 3);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 3);
 	KUNIT_EXPECT_EQ(test, kbr_test_read(rt.part, 0, value, sizeof(value)), 0);
 	/* again: it is there already */
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), -EBADMSG);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), -EBADMSG);
 	len = kbr_rep_batch(&rt, 0, 3, 2, epoch);
 	rt.buf[len - 1] ^= 1;
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), -EBADMSG);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), -EBADMSG);
 	rt.buf[len - 1] ^= 1;
 	/* a leader epoch that this leader can't have had, or another leadership */
 	len = kbr_rep_batch(&rt, 0, 3, 2, epoch + 1);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), -EBADMSG);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), -EBADMSG);
 	len = kbr_rep_batch(&rt, 0, 3, 2, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch - 1, 1, 0), -ESTALE);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch - 1, 1, 0, 0),
+			-ESTALE);
 	/* the leader's high watermark, as far as this log goes, and never back */
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 99, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 99, 0, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 5);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, NULL, 0, epoch, 2, 4), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, NULL, 0, epoch, 2, 4, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 5);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&rt.part->log), 4);
 	KUNIT_ASSERT_EQ(test, kbr_replica_get_position(rt.part, &pos), 0);
@@ -509,11 +510,11 @@ static void kbr_replica_test_follow(struct kunit *test)
 	/* the log would have to begin before that, and the disk refuses */
 	len = kbr_rep_batch(&rt, 0, 98, 4, epoch);
 	KUNIT_EXPECT_TRUE(test, kbr_ram_fail(rt.tb->dir, KBR_RAM_LIST, 0, 1, -EIO, "t-0"));
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 102, 100), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 102, 100, 0), -EIO);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&rt.part->log), 100);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 100);
 	len = kbr_rep_batch(&rt, 0, 100, 1, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 101, 100), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 101, 100, 0), 0);
 	/* it comes to lead: its own epoch from here on, and what was committed stays so */
 	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 101);
@@ -816,7 +817,7 @@ static void kbr_replica_test_cut(struct kunit *test)
 	epoch = rt.state.leader_epoch;
 	KUNIT_EXPECT_EQ(test, kbr_replica_truncate(rt.part, epoch, &diverging), 0);
 	len = kbr_rep_batch(&rt, 0, 1, 1, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), 0);
 	kbr_log_wait_syncs(&rt.part->log);
 	KUNIT_EXPECT_EQ(test, kbr_log_synced(&rt.part->log), 2);
 	kbr_broker_put(broker);
@@ -844,7 +845,9 @@ static void kbr_replica_test_added_again(struct kunit *test)
 	rt.state.isr = (struct kbr_id_set) { 2, { 2, 3 } };
 	for (i = 0; i < 2; i++) {
 		len = kbr_rep_batch(&rt, 0, 0, 1, rt.state.leader_epoch);
-		KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0), 0);
+		KUNIT_ASSERT_EQ(test,
+				kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0, 0),
+				0);
 		KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 1);
 		rt.state.adding = i ? 0 : 1;
 		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 3 - i), 0);
@@ -875,7 +878,9 @@ static void kbr_replica_test_added_twice(struct kunit *test)
 		if (told[i].end)
 			continue;
 		len = kbr_rep_batch(&rt, 0, 0, 1, rt.state.leader_epoch);
-		KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0), 0);
+		KUNIT_ASSERT_EQ(test,
+				kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0, 0),
+				0);
 	}
 	kbr_rep_end(&rt);
 }
@@ -919,7 +924,7 @@ static int kbr_rep_send(struct kunit *test, struct kbr_rep_test *rt, s64 offset,
 		kbr_batch_stamp(rt->buf + len, offset, 1);
 		len += batch.size;
 	}
-	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, rt->hw, 0);
+	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, rt->hw, 0, 0);
 }
 
 /* A copy that is begun with one leader and finished with another has the marker of each transaction. */
@@ -1020,11 +1025,11 @@ static void kbr_replica_test_restart_epochs(struct kunit *test)
 	epoch = rt.state.leader_epoch;
 	len = kbr_rep_batch(&rt, 0, 0, 2, epoch - 2);
 	len += kbr_rep_batch(&rt, len, 2, 2, epoch);
-	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 0, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 0, 0, 0), 0);
 	KUNIT_ASSERT_EQ(test, kbr_broker_write_checkpoints(broker), 0);
 	KUNIT_ASSERT_EQ(test, kbr_replica_restart(rt.part, epoch, 10), 0);
 	len = kbr_rep_batch(&rt, 0, 10, 1, epoch - 1);
-	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 10, 10), 0);
+	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 10, 10, 0), 0);
 	kbr_log_wait_syncs(&rt.part->log);
 	KUNIT_ASSERT_EQ(test, kbr_broker_save_offsets(broker), 0);
 	kbr_rep_crash(test, &rt);
@@ -1057,7 +1062,7 @@ static void kbr_replica_test_cut_deleted(struct kunit *test)
 	epoch = rt.state.leader_epoch;
 	/* the leader's first batch may begin before */
 	len = kbr_rep_batch(&rt, 0, 1, 3, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 4, 2), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 4, 2, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 4);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&rt.part->log), 2);
 	kbr_rep_end(&rt);
@@ -1083,7 +1088,7 @@ static void kbr_replica_test_cut_before(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&rt.part->log), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0);
 	len = kbr_rep_batch(&rt, 0, 0, 1, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), 0);
 	kbr_log_wait_syncs(&rt.part->log);
 	/* nor does a loss of power take it for deleted */
 	kbr_rep_crash(test, &rt);
@@ -1130,7 +1135,9 @@ static void kbr_replica_test_unknown(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_last_epoch(&rt.part->log), -1);
 	/* what it copies then may be older than what it had */
 	len = kbr_rep_batch(&rt, 0, 2, 1, fetch.leader_epoch - 1);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 3, 2), 0);
+	KUNIT_EXPECT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 3, 2, 0),
+			0);
 	KUNIT_EXPECT_EQ(test, kbr_log_last_epoch(&rt.part->log), fetch.leader_epoch - 1);
 	kbr_rep_end(&rt);
 }
@@ -1153,7 +1160,7 @@ static void kbr_replica_test_cut_fails(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, rt.part->state, KBR_PARTITION_FOLLOWER);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 1);
 	len = kbr_rep_batch(&rt, 0, 1, 1, epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0, 0), 0);
 	kbr_rep_end(&rt);
 }
 
@@ -1179,7 +1186,9 @@ static void kbr_replica_test_repaired(struct kunit *test)
 	kbr_rep_told = 0;
 	KUNIT_EXPECT_TRUE(test, kbr_ram_fail(rt.tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/"));
 	len = kbr_rep_batch(&rt, 0, 0, 1, rt.state.leader_epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0), 0);
+	KUNIT_EXPECT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0, 0),
+			0);
 	kbr_log_wait_syncs(&rt.part->log);
 	flush_work(&rt.part->repair);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0);
@@ -1241,7 +1250,9 @@ static void kbr_replica_test_lost(struct kunit *test)
 	kbr_rep_begin(test, &rt, NULL, NULL);
 	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
 	len = kbr_rep_batch(&rt, 0, 0, 5, rt.state.leader_epoch);
-	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 5, 0), 0);
+	KUNIT_ASSERT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 5, 0, 0),
+			0);
 	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&rt.part->log), 0);
 	KUNIT_ASSERT_EQ(test, kbr_broker_write_checkpoints(rt.topic->broker), 0);
 	kbr_partition_fail(rt.part, -EBADMSG, 2);
@@ -1276,7 +1287,9 @@ static void kbr_replica_test_lost(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0);
 	KUNIT_EXPECT_EQ(test, kbr_rep_elect(&rt, 2), 0);
 	len = kbr_rep_batch(&rt, 0, 0, 5, rt.state.leader_epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 5, 0), 0);
+	KUNIT_EXPECT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 5, 0, 0),
+			0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 5);
 	kbr_rep_end(&rt);
 }
@@ -1317,7 +1330,9 @@ static void kbr_replica_test_lost_leader(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
 	KUNIT_EXPECT_EQ(test, READ_ONCE(rt.part->state), KBR_PARTITION_FOLLOWER);
 	len = kbr_rep_batch(&rt, 0, 0, 3, rt.state.leader_epoch);
-	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 3, 0), 0);
+	KUNIT_EXPECT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 3, 0, 0),
+			0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 3);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 0, failures), -EREMOTE);
 	kbr_rep_end(&rt);

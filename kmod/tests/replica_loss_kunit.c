@@ -128,7 +128,9 @@ static void kbr_loss_fill(struct kbr_loss_test *lt, s64 hw)
 		KUNIT_ASSERT_EQ(lt->test, kbr_batch_builder_add(&bld, &rec), 0);
 		lt->batch_len = kbr_batch_builder_finish(&bld);
 		kbr_batch_stamp(buf, offset, 1);
-		KUNIT_ASSERT_EQ(lt->test, kbr_replica_append(lt->part, buf, lt->batch_len, 1, hw, 0), 0);
+		KUNIT_ASSERT_EQ(lt->test,
+				kbr_replica_append(lt->part, buf, lt->batch_len, 1, hw, 0, 0),
+				0);
 	}
 	kbr_loss_tell(lt);
 }

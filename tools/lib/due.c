@@ -24,7 +24,7 @@ static bool kbl_due_is_too_late(struct kbroker_producer *p, s64 timestamp, s64 d
 
 	if (due_ms - now > KBR_SHARE_DELAY_MS_MAX)
 		return true;
-	if (timestamp < 0 || retention.append_time)
+	if (timestamp < now || retention.append_time)
 		timestamp = now;
 	return retention.ms >= 0 && due_ms > now && due_ms - timestamp >= retention.ms;
 }

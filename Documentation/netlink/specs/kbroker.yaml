@@ -1333,23 +1333,17 @@ attribute-sets:
         name: expired-records
         type: u64
         byte-order: big-endian
-        doc: |
-          Number of records that this broker has appended as leader, since it started,
-          in batches that were already older than retention.ms; absent if there were
-          none. Mirrored and restored batches do not count, nor do those that a
-          retention hold keeps.
+        doc: Never sent.
       -
         name: expired-age-ms
         type: u64
         byte-order: big-endian
-        doc: Milliseconds since the last of those batches arrived.
+        doc: Never sent.
       -
         name: expired-oldest-ms
         type: u64
         byte-order: big-endian
-        doc: |
-          The greatest age, in milliseconds, that one of those batches had on arrival.
-          It is reset after a day without such batches.
+        doc: Never sent.
   -
     name: topic-record
     subset-of: topic
@@ -4439,9 +4433,6 @@ operations:
             - handles
             - pipe-error
             - pipe-error-age-ms
-            - expired-records
-            - expired-age-ms
-            - expired-oldest-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

@@ -55,6 +55,11 @@ static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_p
 			if (field.bad)
 				part->cleaned = -1;
 			break;
+		case KBR_TAG_FETCH_AGE:
+			part->age_ms = kbr_get_s64(&field);
+			if (field.bad || part->age_ms < 0)
+				part->age_ms = 0;
+			break;
 		case KBR_TAG_FETCH_TIER:
 			kbr_fetched_get_tier(&field, part);
 			break;

@@ -52,6 +52,7 @@ struct kbr_fetched_head {
  * @diverging_epoch: with @diverges: the leader's largest epoch that is not above the follower's last epoch
  * @diverging_end: with @diverges: end offset of that epoch in the leader's log
  * @cleaned: offset up to which all replicas are compacted; -1 if not reported
+ * @age_ms: see KBR_TAG_FETCH_AGE; 0 if not reported
  * @producers: see KBR_TAG_FETCH_PRODUCERS; empty, or points into the response
  * @records: consecutive batches, of which the last may be truncated; points into the response
  */
@@ -74,6 +75,7 @@ struct kbr_fetched_part {
 	s32 diverging_epoch;
 	s64 diverging_end;
 	s64 cleaned;
+	s64 age_ms;
 	struct kbr_str producers;
 	struct kbr_str records;
 };

@@ -123,6 +123,8 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_DEFER		10007
 /* Field of a tiered partition in a Fetch: checksum of the history, and whether the log is empty */
 #define KBR_TAG_FETCH_HISTORY		10008
+/* For a follower that is behind: the milliseconds since the records' segment was last written */
+#define KBR_TAG_FETCH_AGE		10009
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

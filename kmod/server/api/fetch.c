@@ -236,9 +236,9 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 	answer->partitions = 0;
 }
 
-/* Write a partition's tagged fields: diverging epoch, current leader, compaction and tiers. */
+/* Write a partition's tagged fields: diverging epoch, current leader, compaction, tiers, age. */
 static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answer *answer,
-				  const struct kbr_fetch_part *fp, int ret)
+				  const struct kbr_fetch_part *fp, int ret, s64 age_ms)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	bool cleaned = fp->cleaned_now >= 0, tiered;
@@ -251,7 +251,8 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	other = (ret == -EREMOTE || ret == -ESTALE) && kbr_replica_get(fp->part, &now, &role);
 	tiered = (ret >= 0 || ret == -ERANGE) && kbr_fetch_is_replica(req) &&
 		 READ_ONCE(fp->part->log.tier.active);
-	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered + !!answer->producers_len);
+	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered + !!answer->producers_len +
+			   !!age_ms);
 	if (fp->diverges) {
 		kbr_put_tag(w, KBR_TAG_FETCH_DIVERGING_EPOCH, sizeof(s32) + sizeof(s64) + 1);
 		kbr_put_s32(w, fp->diverging_epoch);
@@ -274,6 +275,10 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	if (unlikely(answer->producers_len)) {
 		kbr_put_tag(w, KBR_TAG_FETCH_PRODUCERS, answer->producers_len);
 		kbr_put_raw(w, answer->producers, answer->producers_len);
+	}
+	if (unlikely(age_ms)) {
+		kbr_put_tag(w, KBR_TAG_FETCH_AGE, sizeof(s64));
+		kbr_put_s64(w, age_ms);
 	}
 }
 
@@ -298,6 +303,7 @@ static int kbr_fetch_answer_partition(struct kbr_request *req, struct kbr_fetch_
 				      struct kbr_log_slice *slice)
 {
 	struct kbr_wire_writer *w = &req->reply;
+	s64 age_ms = 0;
 	int err = 0;
 
 	kbr_fetch_answer_topic(req, answer, fp);
@@ -314,9 +320,11 @@ static int kbr_fetch_answer_partition(struct kbr_request *req, struct kbr_fetch_
 	kbr_put_bytes_length(w, ret == 1 ? slice->len : 0);
 	if (ret == 1) {
 		fp->served = true;
+		if (kbr_fetch_is_replica(req) && unlikely(fp->offset < fp->now.hw))
+			age_ms = kbr_fetch_age_ms(fp, slice);
 		err = kbr_request_add_slice(req, fp->topic, slice);
 	}
-	kbr_fetch_answer_tags(req, answer, fp, ret);
+	kbr_fetch_answer_tags(req, answer, fp, ret, age_ms);
 	return err;
 }
 

@@ -18,6 +18,9 @@
 /* A follower is late if records take this many ms to reach it: TCP's shortest timeout. */
 #define KBR_FETCH_LATE_MS	200
 
+/* A follower is not told of a lower age, because setting it costs a change of the file's inode. */
+#define KBR_FETCH_AGE_MS_MIN	1000
+
 /* Once a response has this many bytes of producer snapshots, further ones wait for the next. */
 #define KBR_FETCH_PRODUCERS_BYTES	(1U << 20)
 
@@ -95,6 +98,17 @@ int kbr_fetch_map_replica(struct kbr_request *req, struct kbr_fetch_part *fp, si
 	if (fp->diverges || fp->waits || kbr_fetch_throttle(req->priv, fp))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
 	return kbr_partition_map_replica(fp->part, &fp->pos, max, slice, &fp->now);
+}
+
+s64 kbr_fetch_age_ms(const struct kbr_fetch_part *fp, const struct kbr_log_slice *slice)
+{
+	s64 ms;
+
+	if (!slice->seg || !kbr_cluster_has_level(fp->topic->broker, 11))
+		return 0;
+	ms = kbr_clock_now_ms() -
+	     kbr_clock_jumps_correct(&fp->part->log.env->jumps, kbr_file_mtime_ms(slice->file));
+	return ms >= KBR_FETCH_AGE_MS_MIN ? ms : 0;
 }
 
 void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fetch_part *fp)

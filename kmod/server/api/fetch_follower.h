@@ -25,6 +25,8 @@ int kbr_fetch_check_replica(struct kbr_fetch_part *fp);
 /* Like kbr_partition_map(), for a follower: map up to the log end. */
 int kbr_fetch_map_replica(struct kbr_request *req, struct kbr_fetch_part *fp, size_t max,
 			  struct kbr_log_slice *slice);
+/* The value of KBR_TAG_FETCH_AGE for the committed records in @slice, or 0 if they need none. */
+s64 kbr_fetch_age_ms(const struct kbr_fetch_part *fp, const struct kbr_log_slice *slice);
 /* Write the tagged field with the tiers of @fp. A follower asks again for a history left out. */
 void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fetch_part *fp);
 /* Put the producers that @fp lacks into @answer. Return false if @fp must wait for the next. */

@@ -346,6 +346,15 @@ static s64 kbr_ram_mtime_ms(struct kbr_file *f)
 	return ms;
 }
 
+static void kbr_ram_set_mtime(struct kbr_file *f, s64 ms)
+{
+	struct kbr_ram_disk *disk = kbr_ram_disk(f->dir);
+
+	mutex_lock(&disk->lock);
+	kbr_ram_file(f)->inode->mtime_ms = ms;
+	mutex_unlock(&disk->lock);
+}
+
 static int kbr_ram_truncate(struct kbr_file *f, loff_t size)
 {
 	struct kbr_ram_disk *disk = kbr_ram_disk(f->dir);
@@ -678,6 +687,7 @@ static const struct kbr_file_ops kbr_ram_ops = {
 	.write_synced = kbr_ram_write_synced,
 	.size = kbr_ram_size,
 	.mtime_ms = kbr_ram_mtime_ms,
+	.set_mtime = kbr_ram_set_mtime,
 	.truncate = kbr_ram_truncate,
 	.sync = kbr_ram_sync,
 	.sync_many = kbr_ram_sync_many,

@@ -2,7 +2,7 @@
 """Expired records that a consumer group and a queue hold. fill() has a released version leave them,
 and go_on() tests that retention still waits for both. Each record fills a segment.
 """
-from hold_lib import GROUPS, HOUR, MAX, SHORT, age, commit, reaches, starts
+from hold_lib import GROUPS, HOUR, MAX, SHORT, age, backdate, commit, reaches, starts
 from queue_lib import ACCEPT, EXPLICIT, Worker
 from tap import equal
 from waits import wait_for
@@ -31,6 +31,7 @@ def fill(filler):
 
 
 def go_on(name, ask, devices):
+    backdate(TOPIC)
     commit(GROUP, TOPIC, 2, ask)
     equal(f"{name}: retention stops at the group that holds a topic", reaches(TOPIC, [2], ask), [2])
     commit(GROUP, TOPIC, 5, ask)

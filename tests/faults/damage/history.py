@@ -178,6 +178,8 @@ def live(site):
         if segments == 2:
             note_age(site, "old")
         site.resume()
+    # Only the timestamp of its newest record keeps the first segment from expiring.
+    os.utime(min(site.dir.glob("orders-0/*.log")), (time.time() - 8 * DAY_MS / 1000,) * 2)
     last_minute(site)
     site.cut()
     site.keep("cut")

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the tests of retention.hold.groups. Each record that age() writes fills a segment."""
+import contextlib
+import glob
 import json
 import os
+import pathlib
+import struct
 import time
 
 from device_lib import BATCH, DEV, batch, kbroker, open_
@@ -17,8 +21,32 @@ def options(*configs):
     return [word for config in configs for word in ("--config", config)]
 
 
+def segments(name, partition=0):
+    """The files of a partition at all brokers of this machine"""
+    return [path for broker in ("*", "*/*", "*/*/*")
+            for path in glob.glob(f"/var/lib/kbroker/{broker}/{name}-{partition}/*.log")]
+
+
+def backdate(name, partition=0):
+    """Let each segment's records have arrived at the time of its newest timestamp."""
+    for path in segments(name, partition):
+        with contextlib.suppress(FileNotFoundError):
+            data, at, newest = pathlib.Path(path).read_bytes(), 0, 0
+            while at + 43 <= len(data) and (size := struct.unpack_from(">i", data, at + 8)[0]) > 0:
+                newest = max(newest, struct.unpack_from(">q", data, at + 35)[0])
+                at += 12 + size
+            if 0 < newest / 1000 < os.stat(path).st_mtime:
+                os.utime(path, (newest / 1000,) * 2)
+
+
 def age(name, *hours, partition=0, dev=DEV):
-    """Write one record for each of these ages."""
+    """Write one record for each of these ages, as if it had arrived then."""
+    write_old(name, *hours, partition=partition, dev=dev)
+    backdate(name, partition)
+
+
+def write_old(name, *hours, partition=0, dev=DEV):
+    """Write one record for each of these ages, which only its timestamp has."""
     fd = open_(f"{dev}/{name}/{partition}", os.O_WRONLY, BATCH)
     for each in hours:
         os.write(fd, batch([bytes(9000)], timestamp=int(time.time() * 1000 - each * HOUR)))

@@ -187,7 +187,8 @@ def restore_elsewhere(wanted):
     ends_with("another broker: the restore warns of its defaults and its users", 0, ("restore", PLACE),
               "timed keeps retention.ms=604800000", 'keeps its user {"name": "alice"}')
     ends_with("it warns of what retention will delete", 0,
-              ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.ms=1h", "--let-expire"), "delete up to 1 of the 1 records")
+              ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.bytes=0"),
+              "delete up to 1 of the 1 records")
     say(comes_true(lambda: not contents(f"{DEV}/doomed/0")), "which it then does")
     equal("while the other topics keep their records", state_of("timed"), wanted["timed"])
     kbroker("backup", PLACE, "--secrets", "no")

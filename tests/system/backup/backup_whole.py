@@ -5,7 +5,7 @@ import os
 import shutil
 import time
 
-from backup_lib import PLACE, as_json, call, contents, edit_manifest, ends_with, fresh_broker, manifests, now_ms, state_of, write
+from backup_lib import PLACE, as_json, contents, edit_manifest, ends_with, fresh_broker, manifests, now_ms, state_of, write
 from device_lib import DEV, DIR, LINES, RECORD, kbroker, open_, record, run, topic, txn_begin
 from group_client import Groups
 from listener_client import listen
@@ -193,11 +193,11 @@ def again():
     client.close()
     ends_with("an option that would have no effect is refused", 1, ("restore", PLACE, "t", "--config", "retention.ms=-1"), "has no effect")
     doomed = ("restore", PLACE, "old", "--config", "retention.ms=1h")
-    ends_with("so is a restore that retention would undo", 1, doomed, "retention would immediately delete", "--let-expire")
-    equal("before it begins", values("old"), None)
-    call(*doomed, "--let-expire")
-    wait_for(lambda: values("old") == [])
-    ends_with("and its repetition does not claim the records", 1, doomed, "1 of the backup's 1 offsets have since been deleted")
+    ends_with("old records are restored", 0, doomed)
+    equal("and kept", values("old"), [b"ancient"])
+    kbroker("partition", "delete-records", "old", "0", "--offset", "1")
+    ends_with("a repetition does not claim records that are deleted", 0, doomed,
+              "has deleted 1 of the backup's offsets")
 
 
 def choices():

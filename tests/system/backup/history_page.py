@@ -10,7 +10,7 @@ import subprocess
 from backup_lib import PLACE, call, fresh_broker, now_ms, write
 from device_lib import RECORD, record, run, topic
 from history_lib import forget_places
-from hold_lib import GROUPS, HOUR, OFTEN, reaches
+from hold_lib import GROUPS, HOUR, OFTEN, backdate, reaches
 from s3_lib import MISSING, Proxy, Server, environment, error, find_rclone, write_config
 from tap import equal, say, skip_all
 
@@ -33,6 +33,7 @@ def story(proxy):
 
     def add(days):
         write(path, RECORD, record(b"%d" % days, timestamp=now_ms() - int(days * 24 * HOUR)))
+        backdate("orders")
 
     def refuse_second_copy(method, target):
         if method != "PUT" or "/_history/records/" not in target:

@@ -78,12 +78,13 @@ def refusals(name):
                                    (["--at", "10m"], 2, "give it to --delay"), (["--at", "soon"], 2, "is not a time"),
                                    (["--at", "1798091634"], 2, "if it is in seconds"), (["--at", "now", "--delay", "1s"], 2, "together"),
                                    (["--at", "0900"], 2, "like 09:00"), (["--at", "2027"], 2, "like 09:00"),
-                                   (["--delay", "25h"], 1, "retention.ms=TIME"), (["--at", "in 2 days"], 1, "keeps it only for 24.0 h"),
-                                   (["--delay", "2h", "--timestamp", "-23h"], 1, "keeps it only")):
+                                   (["--delay", "25h"], 1, "retention.ms=TIME"),
+                                   (["--at", "in 2 days"], 1, "keeps it only for 24.0 h")):
         produce(f"{' '.join(options)} is refused", name, options, status, words)
-    produce("so is a record of JSON input that is too old for its delay", name, ["--input", "json", "--delay", "2h"], 1, "line 1: the job would be due",
-            json.dumps({"value": "x", "ts": now() - 23 * HOUR_MS}))
     equal("none of them was produced", records(name), [])
+    produce("an old timestamp does not count", name, ["--delay", "2h", "--timestamp", "-23h"])
+    produce("nor does one in JSON input", name, ["--input", "json", "--delay", "2h"], 0, "",
+            json.dumps({"value": "x", "ts": now() - 23 * HOUR_MS}))
     kbroker("topic", "alter", name, "--config", "retention.hold.groups=g", "--config", "retention.hold.max.ms=3d")
     produce("retention that waits for a group allows more", name, ["--delay", "2d"])
     produce("up to its own limit", name, ["--delay", "4d"], 1, "retention.hold.max.ms=TIME")

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""In a cluster: --hold on several nodes, and which node reports old records and a failed .pipe."""
+"""In a cluster: --hold on several nodes, and which node reports a failed .pipe."""
 import json
 import subprocess
 
 from cluster_nodes import leader_of, run, whole
-from hold_lib import GROUPS, age, holders, options
+from hold_lib import GROUPS, holders, options
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -59,9 +59,6 @@ def main(nodes):
     holds(nodes)
     leader = leader_of(nodes, "t", 0)
     follower = next(node for node in nodes if node.id != leader)
-    age("t", 8 * 24, dev=f"/dev/{follower.name}")
-    equal("only the leader reports old records, although a follower took them",
-          reporters(nodes, "records_too_old"), [leader])
 
     script = ("{ printf text >&3; echo a; echo >&2; read -r _; echo b; } "
               f">/dev/{follower.name}/t/0.pipe 3>/dev/{follower.name}/plain/0")

@@ -9,7 +9,8 @@ import subprocess
 from backup_lib import PLACE, ends_with, now_ms, write
 from config_client import APPEND, SUBTRACT, TOPIC, Configs
 from device_lib import BATCH, DEV, DIR, batch, batch_records, kbroker, topic
-from hold_lib import GROUPS, HOUR, MAX, OFTEN, SHORT, age, checked, commit, options, reaches, starts
+from hold_lib import (GROUPS, HOUR, MAX, OFTEN, SHORT, age, backdate, checked, commit, options,
+                      reaches, starts, write_old)
 from queue_lib import ACCEPT, EXPLICIT, REJECT, Worker, dead_letters, run_parts
 from queue_view_lib import refused
 from tap import equal, say
@@ -60,9 +61,10 @@ def configs(name):
 
 def consumers(name):
     kbroker("topic", "alter", name, "--partitions", "2", *options(*SHORT, f"{GROUPS}=one,two", f"{MAX}={10 * HOUR}"))
-    age(name, 11, 2, 2, 2, 2, 0, 0)
+    write_old(name, 11, 2, 2, 2, 2, 0, 0)
     age(name, 2, 2, partition=1)
     equal("a record that is older than the maximum when it arrives is held", settled(name), [0, 0])
+    backdate(name)
     for base in 0, 1:
         os.utime(f"{DIR}/{name}-0/{base:020}.log", ((now_ms() - 11 * HOUR) / 1000,) * 2)
     equal("groups that do not exist keep all records up to the maximum age", settled(name), [1, 0])
@@ -86,11 +88,11 @@ def consumers(name):
 def imported(name):
     for count, holder in enumerate(("__backup:s3", "__mirror:hub", "importers")):
         alter(name, *SHORT, f"{GROUPS}={holder}", f"{MAX}=30d")
-        age(name, 40 * 24)
+        write_old(name, 40 * 24)
         equal(f"{holder} holds an imported record", settled(name), [count])
         text = kbroker("topic", "describe", name)
         say("after its write" in text, "describe says from when the limit counts", text)
-        alter(name, f"{MAX}=100")
+        alter(name, f"{MAX}=100", "retention.ms=100")
         equal("the limit still ends the hold", reaches(name, [count + 1]), [count + 1])
 
 
@@ -183,18 +185,10 @@ def restore(name):
     alter(name, *SHORT, f"{GROUPS}=late")
     age(name, *[40 * 24] * 3)
     kbroker("backup", PLACE, "--topic", name)
-    ends_with("a restore accepts old records that a hold keeps", 0, ("restore", PLACE, name, "--as", "copy"))
-    equal("and the topic keeps them", settled("copy"), [0])
-    ends_with("without the hold it refuses them", 1, ("restore", PLACE, name, "--as", "bare", "--delete-config", GROUPS), "retention would immediately delete")
-    ends_with("and so it does if the hold has no time", 1,
-              ("restore", PLACE, name, "--as", "bare", *options(f"{MAX}=0")), "would immediately delete")
-    shutil.rmtree(PLACE)
-    alter(name, "retention.ms=-1")
-    commit("late", name, 3)
-    kbroker("backup", PLACE, "--topic", name)
-    again = ("restore", PLACE, name, "--as", "bare", *options(*SHORT))
-    ends_with("or if its group has finished them", 1, again, "would immediately delete")
-    ends_with("unless the group's position is left out", 0, (*again, "--without", "offsets"))
+    for copy, *how in ("copy",), ("bare", "--delete-config", GROUPS):
+        ends_with(f"a restore accepts old records: {copy}", 0,
+                  ("restore", PLACE, name, "--as", copy, *how))
+        equal("and the topic keeps them", settled(copy), [0])
     shutil.rmtree(PLACE)
 
 

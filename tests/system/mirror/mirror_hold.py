@@ -8,8 +8,8 @@ import follow_lib
 from device_lib import kbroker, topic
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, Forwarder, hub, link, processes, run_with_hub, values
-from hold_lib import (GROUPS, MAX, OFTEN, SHORT, age, checked, commit, options, positions, reaches,
-                      starts)
+from hold_lib import (GROUPS, MAX, OFTEN, SHORT, age, backdate, checked, commit, options, positions,
+                      reaches, starts)
 from tap import equal, say
 from waits import comes_true
 
@@ -77,6 +77,7 @@ def following():
     mirror = Mirror(here, "down", "run", "down")
     processes.append(mirror.process)
     say(comes_true(lambda: here.ranges("far") == [(0, 2)]), "a held topic is mirrored", mirror.log())
+    backdate("far")
     equal("with its hold, which keeps the copies", (here.config("far", GROUPS), here.config("far", MAX), settled("far")),
           ("none", "172800000", [0]))
     local_holds()

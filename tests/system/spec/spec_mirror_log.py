@@ -11,7 +11,8 @@ import shutil
 import subprocess
 
 from device_lib import (BATCH, DEV, DIR, RECORD, Thread, commit, drain, kbroker, lines_of, next_,
-                        open_, parse_record, position, records_of, seek_time)
+                        open_, parse_record, position, records_of, seek_time, topic)
+from hold_lib import SHORT, backdate, checked
 from listener_client import Connection, listen
 from queue_lib import ACCEPT, EXPLICIT, Worker, run_parts
 from sparse_lib import MIRROR, NOW, SPAN_MAX, Gaps, base_of, complaints, end_of, mirror_writer, sparse, split, without_epochs
@@ -244,7 +245,11 @@ def retention(name):
 def old_records(name):
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=50")
     path = fill(name, "retention.ms=3600000", log=Gaps(NOW - 7200000))
-    say(comes_true(lambda: ends(path)[0] > LOG.offsets[7]), "M9 retention.ms goes by the times that the records had at their source")
+    topic("tick", 1, *SHORT)
+    checked("tick")
+    equal("M9 retention.ms counts from the arrival of the copies", ends(path)[0], 0)
+    backdate(name)
+    say(comes_true(lambda: ends(path)[0] > LOG.offsets[7]), "M9 and then removes them")
 
 
 def compaction(name):

@@ -8,10 +8,11 @@ import shutil
 
 from backup_lib import PLACE, call, ends_with, fresh_broker, now_ms
 from device_lib import DIR, kbroker
-from hold_lib import HOUR, OFTEN
+from hold_lib import HOUR, OFTEN, options
 from tap import equal, say
 from tier_client import cat
-from tier_lib import LOCATION, alter, device, folder, in_state, lines, offload, run, tiered, until
+from tier_lib import (LOCATION, alter, backdate_objects, device, folder, in_state, lines, offload,
+                      run, tiered, until)
 from waits import comes_true
 
 MONTH = 30 * 24 * HOUR
@@ -32,13 +33,15 @@ def default(name, *configs):
 def becomes_owner(*names):
     """A new broker attaches topics, and then applies its retention. Returns the messages."""
     fresh_broker(OFTEN, f"{LOCATION}={PLACE}")
+    for name in names:
+        backdate_objects(name)
     done = call("tier", "attach", *names)
     kbroker("tier", "own")
     for name in names:
         in_state(name, "ok")
     tiered("witness")
-    offload("witness", 10, timestamp=now_ms() - MONTH)
-    alter("witness", f"retention.ms={HOUR}")
+    offload("witness", 10)
+    alter("witness", "retention.ms=1")
     until("witness", lambda at: at.log_start == 10)
     return done.stderr
 
@@ -65,6 +68,16 @@ def retention(service):
     say("topic t keeps retention.ms=-1" in said, "and the command says so", said)
     say("records of topic old" in said and until("old", lambda at: at.log_start == 20),
         "a description of version 0.6.0 gets the new broker's, with a warning", said)
+
+
+def expired():
+    """Records in the store may have no other copy."""
+    attach = "tier", "attach", "stale", *options("retention.ms=1h", "cleanup.policy=delete")
+    fresh_broker(OFTEN, f"{LOCATION}={PLACE}")
+    ends_with("old records that were just uploaded can be attached", 0, (*attach, "--dry-run"))
+    backdate_objects("stale")
+    ends_with("a tier that has expired is refused", 1, attach, "would immediately delete",
+              "retention.ms=-1")
 
 
 def policy():
@@ -95,8 +108,11 @@ def repaired(service):
 
 def main(service):
     retention(service)
+    tiered("stale")
+    offload("stale", 20, timestamp=now_ms() - MONTH)
     policy()
     repaired(service)
+    expired()
 
 
 run(main, "log.retention.hours=1000")

@@ -265,6 +265,14 @@ def objects(name=None, partition="*", place=PLACE):
     return sorted(glob.glob(f"{top}/{partition}/*.log"))
 
 
+def backdate_objects(name):
+    """Let each object have been uploaded at its newest timestamp, and the services notice it."""
+    for path in objects(name):
+        os.utime(path, (int(os.path.basename(path).split("-")[4]) / 1000,) * 2)
+    for service in Service.all:
+        service.restart()
+
+
 def batches_of(path):
     """Return the bytes of an object without its table."""
     data = pathlib.Path(path).read_bytes()

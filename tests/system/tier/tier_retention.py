@@ -14,8 +14,8 @@ from listener_client import ADDRESS, Connection, listen
 from queue_view_lib import refused
 from tap import equal, say
 from tier_client import EARLIEST, OUT_OF_RANGE, cat, fetched, list_offset, take
-from tier_lib import (LOCATION, alter, both_tiers, each_part, fill, first_stored, lines, numbered,
-                      objects, offload, offsets, run, tiered, until)
+from tier_lib import (LOCATION, alter, backdate_objects, both_tiers, each_part, fill, first_stored,
+                      in_state, lines, numbered, objects, offload, offsets, run, tiered, until)
 from waits import comes_true
 
 OLD = now_ms() - 3 * HOUR
@@ -23,6 +23,13 @@ OLD = now_ms() - 3 * HOUR
 
 def freed(what, name, first):
     say(comes_true(lambda: first_stored(name) == first), what, *objects(name))
+
+
+def retention_runs(witness):
+    tiered(witness)
+    offload(witness, 10)
+    alter(witness, "retention.ms=1")
+    until(witness, lambda at: at.log_start == 10)
 
 
 def delete_records(name):
@@ -51,6 +58,9 @@ def by_time(name):
     offload(name, 100, timestamp=OLD)
     offload(name, 100)
     alter(name, f"retention.ms={HOUR}")
+    retention_runs("later")
+    equal("records with old timestamps stay for retention.ms", cat(path), lines(0, 200))
+    backdate_objects(name)
     freed("retention.ms removes old objects", name, 100)
     equal("and keeps the young records", cat(path), lines(100, 200))
 
@@ -68,9 +78,9 @@ def by_size(name):
 def held(name):
     path = tiered(name, f"retention.ms={HOUR}", f"{GROUPS}=slow")
     offload(name, 100, 100, timestamp=OLD)
-    tiered("witness", f"retention.ms={HOUR}")
-    offload("witness", 10, timestamp=OLD)
-    until("witness", lambda at: at.log_start == 10)
+    backdate_objects(name)
+    in_state(name, "ok")
+    retention_runs("witness")
     equal("a hold keeps expired records in the store, and not on the disk", cat(path),
           lines(0, 200))
     commit("slow", name, 100)

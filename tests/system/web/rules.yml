@@ -67,13 +67,11 @@ tests:
     interval: 1m
     input_series:
       - {series: 'kbroker_findings{instance="a",kind="pipe_failed"}', values: _x19 1 1}
-      - {series: 'kbroker_findings{instance="b",kind="records_too_old"}', values: _x19 2 2}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="KbrokerPipeFailed"}', value: 1}
-          - {labels: '{alertname="KbrokerRecordsTooOld"}', value: 1}
   - name: tiered storage, beside a service that only restarts
     interval: 1m
     input_series:

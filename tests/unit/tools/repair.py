@@ -171,6 +171,21 @@ def segments():
     expect("deleted records are no loss", repair(), 0, "needs no repair")
 
 
+def ages():
+    """Retention goes by the time of a segment's file."""
+    def repaired(path):
+        for each in files():
+            os.utime(each, (10 ** 9,) * 2)
+        return repair("--yes")[0], path.stat().st_mtime - 10 ** 9
+
+    flip(path := plain().file(3), SIZE + 70)
+    equal("a segment that is copied keeps its time", repaired(path), (0, 0))
+    path = plain().file(6)
+    path.write_bytes(path.read_bytes() + b"junk")
+    equal("so does one that is shortened", repaired(path), (0, 0))
+    equal("a replay adds an hour at most", repaired(crashed().file()), (0, 3600))
+
+
 def journal():
     crashed()
     case("an intact journal is replayed", "good", without(), 9, status=0)
@@ -476,7 +491,7 @@ def main():
                         Path(__file__).with_name("bad_disk.c")), check=True)
         for part in (command_line, segments, journal, transactions, metadata, small_files, node,
                      decisions, transactional_ids, deleted_topics, moved_directories,
-                     tiered_logs, interruptions):
+                     tiered_logs, ages, interruptions):
             part()
     finally:
         shutil.rmtree(WORK)

@@ -330,12 +330,14 @@ static void test_retention(const struct model *m)
 		const struct kb_tier_object *object = winner(m, offset);
 
 		CHECK(!object || (object->newest_ms <= report.expired.newest_ms &&
+				  object->uploaded_ms <= report.expired.newest_ms &&
 				  report.expired.newest_ms < now - rules.retention_ms));
 		CHECK(!object || offset >= report.overdue.end ||
 		      (rules.hold_ms >= 0 && object->uploaded_ms < now - rules.hold_ms));
 	}
 	if (rules.retention_ms >= 0 && offset < log.local_start && winner(m, offset))
-		CHECK(winner(m, offset)->newest_ms >= now - rules.retention_ms);
+		CHECK(winner(m, offset)->newest_ms >= now - rules.retention_ms ||
+		      winner(m, offset)->uploaded_ms >= now - rules.retention_ms);
 	log.start_unknown = true;
 	kb_tier_expire(&m->index, &log, &rules, now, &report);
 	CHECK(report.start == -1 && !report.expired.end && !report.overdue.end);

@@ -204,13 +204,6 @@ groups:
         annotations:
           summary: "A device on {{ $labels.instance }} has failed, and may have lost records"
           description: "kbroker top names the topic. Write the missing records again."
-      - alert: KbrokerRecordsTooOld
-        expr: max by (job, instance) (kbroker_findings{kind="records_too_old"})
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} has received records that are older than their retention"
-          description: "kbroker top names the topic. Raise retention.ms, or correct the timestamps."
       - alert: KbrokerTransactionOpen
         expr: max by (job, topic, partition) (kbroker_open_transaction_seconds) > 960
         labels:

@@ -121,9 +121,6 @@ const struct kb_attr_def kb_topic_attrs[] = {
 	{ KBROKER_A_TOPIC_CONFIG, KB_ATTR_CONFIGS, "configs" },
 	{ KBROKER_A_TOPIC_PIPE_ERROR, KB_ATTR_U32, "pipe_error" },
 	{ KBROKER_A_TOPIC_PIPE_ERROR_AGE_MS, KB_ATTR_U64, "pipe_error_age_ms" },
-	{ KBROKER_A_TOPIC_EXPIRED_RECORDS, KB_ATTR_U64, "expired_records" },
-	{ KBROKER_A_TOPIC_EXPIRED_AGE_MS, KB_ATTR_U64, "expired_age_ms" },
-	{ KBROKER_A_TOPIC_EXPIRED_OLDEST_MS, KB_ATTR_U64, "expired_oldest_ms" },
 	{ 0 }
 };
 

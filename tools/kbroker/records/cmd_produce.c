@@ -146,7 +146,7 @@ static int read_options(struct produce *p)
 		ret = kb_opt_s64("partition", 0, INT32_MAX, &partition);
 	if (ret == KB_OK)
 		ret = kb_opt_s64("count", 0, INT64_MAX, &p->left);
-	/* elsewhere 0 means the beginning of a log, but the next retention check would delete such records */
+	/* elsewhere 0 means the beginning of a log, so it is probably a mistake */
 	if (ret == KB_OK && time && !strcmp(time, "0"))
 		ret = kb_usage("--timestamp: 0 is in 1970; if it is right, write it as a date");
 	if (ret == KB_OK && time)
@@ -524,7 +524,7 @@ static void stop_waiting(void *producer)
 static int cmd_produce(int argc, char **argv)
 {
 	int64_t began = kb_mono_ms();
-	struct produce p = { .transaction = -1, .oldest = INT64_MAX, .newest = -1 };
+	struct produce p = { .transaction = -1, .newest = -1 };
 	int ret, closed;
 
 	ret = read_options(&p);
@@ -549,7 +549,6 @@ static int cmd_produce(int argc, char **argv)
 	p.producer = NULL;
 	if (closed && !p.error && ret == KB_OK)
 		ret = kb_fail_errno(-closed, "the last records may not have been stored");
-	kb_produce_warn_expired(&p);
 	ret = report(&p, ret, kb_mono_ms() - began);
 	if (kb_out_check() != KB_OK)
 		ret = KB_REFUSED;

@@ -96,7 +96,6 @@ struct deletions {
  * @error: errno of the failed record that comes first in the input
  * @error_partition: its partition
  * @error_tag: its number and line, see kb_produce_tag()
- * @oldest: the earliest timestamp in the JSON input, or INT64_MAX
  * @newest: the latest one, or -1
  * @wrapped: the JSON input names a partition that the topic lacks
  * @ranges: the acknowledged offsets of each partition, written by the producer's thread
@@ -137,7 +136,6 @@ struct produce {
 	atomic_int error;
 	atomic_int error_partition;
 	atomic_uintptr_t error_tag;
-	int64_t oldest;
 	int64_t newest;
 	bool wrapped;
 	struct range *ranges;
@@ -188,6 +186,5 @@ int kb_produce_text(struct produce *p, const char *text, size_t len);
 
 /* produce_json.c */
 int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progress *pr);
-void kb_produce_warn_expired(const struct produce *p);
 
 #endif /* KBROKER_TOOL_PRODUCE_H */

@@ -75,8 +75,6 @@ static bool take(void *arg, const struct kb_rec *rec, const char *text, size_t l
 		m.partition = fit_partition(p, rec->partition);
 	if (m.timestamp == KBROKER_TIME_NOW && rec->timestamp != KB_JSON_NO_TIME) {
 		m.timestamp = rec->timestamp;
-		if (m.timestamp >= 0 && m.timestamp < p->oldest)
-			p->oldest = m.timestamp;
 		if (m.timestamp > p->newest)
 			p->newest = m.timestamp;
 	}
@@ -146,19 +144,4 @@ int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progr
 	free(s.where);
 	free(buf);
 	return s.status;
-}
-
-/** kb_produce_warn_expired() - warn if JSON has brought records that are past the topic's retention */
-void kb_produce_warn_expired(const struct produce *p)
-{
-	char *retention = p->safe && p->newest >= 0 ? kb_produce_config(p, "retention.ms") : NULL;
-	int64_t ms = retention ? atoll(retention) : -1;
-	char time[40];
-
-	free(retention);
-	if (ms >= 0 && kb_now_ms() - p->oldest > ms &&
-	    kb_produce_config_has(p, "cleanup.policy", "delete") &&
-	    kb_produce_config_has(p, "message.timestamp.type", "CreateTime"))
-		kb_warn("records from %s are older than the retention.ms of topic %s, and may be deleted within minutes; raise it, or use '--timestamp now'",
-			kb_human_time(p->oldest, time), p->dev.topic);
 }

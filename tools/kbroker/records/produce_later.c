@@ -113,7 +113,7 @@ int kb_schedule_record(struct produce *p, int64_t timestamp)
 	now = kb_now_ms();
 	if (s->delay_ms >= 0)
 		set_due(s, now + s->delay_ms);
-	if (timestamp < 0 || s->restamped)
+	if (timestamp < now || s->restamped)
 		timestamp = now;
 	return s->life_ms >= 0 && s->due - timestamp >= s->life_ms ? refuse_beyond(p, timestamp) : KB_OK;
 }

@@ -104,6 +104,22 @@ void kb_disk_end(struct kb_disk *disk, FILE *out, const char *dir, const char *n
 	free(temp);
 }
 
+void kb_disk_set_time(int fd, struct timespec mtime)
+{
+	futimens(fd, (struct timespec[]) { { .tv_nsec = UTIME_OMIT }, mtime });
+}
+
+void kb_disk_end_copy(struct kb_disk *disk, FILE *out, const char *dir, const char *name,
+		      const struct kb_seg *seg)
+{
+	struct stat st;
+
+	if (!disk->failed && kb_disk_check(disk, !fflush(out), "write to", disk->top) &&
+	    !fstat(seg->fd, &st))
+		kb_disk_set_time(fileno(out), st.st_mtim);
+	kb_disk_end(disk, out, dir, name);
+}
+
 void kb_disk_write(struct kb_disk *disk, const char *dir, const char *name, const char *text)
 {
 	FILE *out = kb_disk_begin(disk, dir, KB_FILE_MODE);

@@ -42,6 +42,11 @@ void kb_disk_put(struct kb_disk *disk, FILE *out, const void *data, size_t len);
 void kb_disk_copy(struct kb_disk *disk, FILE *out, struct kb_seg *seg, off_t pos, off_t end);
 /** kb_disk_end() - close the temporary file, and give it the name @name */
 void kb_disk_end(struct kb_disk *disk, FILE *out, const char *dir, const char *name);
+/** kb_disk_end_copy() - like kb_disk_end(), for a copy of @seg, which keeps its age */
+void kb_disk_end_copy(struct kb_disk *disk, FILE *out, const char *dir, const char *name,
+		      const struct kb_seg *seg);
+/** kb_disk_set_time() - set a segment's arrival time; a failure only keeps it longer */
+void kb_disk_set_time(int fd, struct timespec mtime);
 /** kb_disk_write() - create or replace a small file */
 void kb_disk_write(struct kb_disk *disk, const char *dir, const char *name, const char *text);
 void kb_disk_write_id(struct kb_disk *disk, const char *dir, const uint8_t id[16]);

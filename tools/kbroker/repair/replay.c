@@ -3,13 +3,42 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "repair/repair.h"
 
+/* As at a start, an entry is at most this much newer than its segment or its marker file. */
+#define ENTRY_LAG_S	3600
+
+static time_t time_of(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) ? time(NULL) : st.st_mtime;
+}
+
+/* The latest time at which the entries for the segment @path can have arrived */
+static time_t arrival_of(const struct kb_logdir *dir, const char *path)
+{
+	time_t latest = time_of(path);
+	size_t i;
+
+	for (i = 0; i < dir->markers.files; i++) {
+		char *marker = kb_asprintf("%s/" KBR_JOURNAL_MARKER, dir->path,
+					   (unsigned long long)dir->markers.tokens[i]);
+
+		latest = MAX(latest, time_of(marker));
+		free(marker);
+	}
+	return latest + ENTRY_LAG_S;
+}
+
 /* Entries that the file seems to have are written, too: after a failed sync only the cache has. */
 static void write_entries(struct kb_disk *disk, const struct kb_markers *markers, int64_t base,
-			  const char *path)
+			  const char *path, time_t arrival)
 {
 	struct kb_journal *journal = markers->journal;
 	const struct kb_journal_entry *entry, *end = journal->entries + journal->count;
@@ -27,6 +56,8 @@ static void write_entries(struct kb_disk *disk, const struct kb_markers *markers
 			ok = bytes && pwrite(fd, bytes, entry->len, entry->pos) == entry->len;
 		}
 	}
+	if (ok && arrival < time(NULL))
+		kb_disk_set_time(fd, (struct timespec) { .tv_sec = arrival });
 	kb_disk_check(disk, ok && !fsync(fd), "replay the journal to", path);
 	if (fd >= 0)
 		close(fd);
@@ -45,7 +76,7 @@ static void copy_segment(struct kb_disk *disk, const struct kb_scan *scan, int64
 	kb_aside_segment(disk, scan, base);
 	out = kb_disk_begin(disk, scan->dir.path, KB_FILE_MODE);
 	kb_disk_copy(disk, out, &seg, 0, seg.size);
-	kb_disk_end(disk, out, scan->dir.path, kb_segment_name(base, name));
+	kb_disk_end_copy(disk, out, scan->dir.path, kb_segment_name(base, name), &seg);
 	kb_seg_close(&seg);
 }
 
@@ -62,7 +93,7 @@ void kb_replay_log(struct kb_disk *disk, const struct kb_scan *scan)
 	while (!disk->failed && (base = kb_markers_next_segment(&dir->markers, base)) >= 0) {
 		path = kb_logdir_file(dir, base, ".log");
 		if (kb_logdir_has(dir, base, ".log"))
-			write_entries(disk, &dir->markers, base, path);
+			write_entries(disk, &dir->markers, base, path, arrival_of(dir, path));
 		else
 			copy_segment(disk, scan, base);
 		free(path);

@@ -211,7 +211,7 @@ static void copy_around(struct kb_disk *disk, const struct kb_log_plan *plan,
 		pos = flaw->pos + flaw->len;
 	}
 	kb_disk_copy(disk, out, &seg, pos, seg.size);
-	kb_disk_end(disk, out, scan->dir.path, name);
+	kb_disk_end_copy(disk, out, scan->dir.path, name, &seg);
 	kb_seg_close(&seg);
 }
 
@@ -246,6 +246,7 @@ static void cut(struct kb_disk *disk, const struct kb_log_plan *plan, const stru
 	bool replaced = to < scan->flaws + scan->count ?
 			to->segment < 0 && to->first == flaw->segment :
 			plan->appendix && scan->next == flaw->segment;
+	struct stat st;
 	char *path;
 	int fd;
 
@@ -253,7 +254,9 @@ static void cut(struct kb_disk *disk, const struct kb_log_plan *plan, const stru
 		return;
 	path = kb_logdir_file(&scan->dir, flaw->segment, ".log");
 	fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-	kb_disk_check(disk, fd >= 0 && !ftruncate(fd, flaw->pos) && !fsync(fd), "shorten", path);
+	if (kb_disk_check(disk, fd >= 0 && !fstat(fd, &st) && !ftruncate(fd, flaw->pos) &&
+			  !fsync(fd), "shorten", path))
+		kb_disk_set_time(fd, st.st_mtim);
 	if (fd >= 0)
 		close(fd);
 	free(path);

@@ -51,8 +51,6 @@ static const struct kb_opt attach_opts[] = {
 	  "replicas of each partition (default: as before, if there are enough brokers)" },
 	KB_OPT_CONFIG,
 	KB_OPT_DELETE_CONFIG,
-	{ "let-expire", 0, NULL,
-	  "proceed even if retention will delete most of a topic's records" },
 	{ "dry-run", 'n', NULL, "show what would be attached, and change nothing" },
 	OPTS_PLACE,
 	{ 0 }

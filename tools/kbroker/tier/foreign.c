@@ -46,8 +46,7 @@ static bool has_expired(const struct comparing *c, const struct kb_tier_object *
 {
 	int64_t retention_ms = kb_tier_rules_of(&c->topic->configs).retention_ms;
 
-	return retention_ms >= 0 &&
-	       (object->newest_ms ?: object->uploaded_ms) < kb_now_ms() - retention_ms;
+	return retention_ms >= 0 && kb_tier_object_time(object) < kb_now_ms() - retention_ms;
 }
 
 /*

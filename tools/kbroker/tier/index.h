@@ -69,6 +69,12 @@ struct kb_tier_object {
 	uint8_t digest[KB_DIGEST_LEN];
 };
 
+/** kb_tier_object_time() - when retention starts: old records are no older than their upload */
+static inline int64_t kb_tier_object_time(const struct kb_tier_object *object)
+{
+	return object->newest_ms > object->uploaded_ms ? object->newest_ms : object->uploaded_ms;
+}
+
 /**
  * struct kb_tier_marker - the beginning of a partition
  * @writer: the session that has written it

@@ -91,20 +91,16 @@ int kb_tier_saved_end(const struct kb_tier_index *index, const struct kb_tier_lo
 	return 0;
 }
 
-/* With @by_upload, records are no older than their object. */
 static struct kbroker_tier_age older_than(const struct kb_tier_index *index, int64_t start,
-					  int64_t end, int64_t time_ms, bool by_upload)
+					  int64_t end, int64_t time_ms)
 {
 	struct kbroker_tier_age age = { 0 };
 	size_t i;
 
 	for (i = kb_tier_index_seek(index, start);
 	     start < end && i < index->piece_count && index->pieces[i].first < end; i++) {
-		const struct kb_tier_object *object = object_at(index, i);
-		int64_t newest = object->newest_ms;
+		int64_t newest = kb_tier_object_time(object_at(index, i));
 
-		if (!newest || (by_upload && object->uploaded_ms > newest))
-			newest = object->uploaded_ms;
 		if (newest >= time_ms)
 			break;
 		age.end = index->pieces[i].end < end ? index->pieces[i].end : end;
@@ -164,10 +160,10 @@ void kb_tier_expire(const struct kb_tier_index *index, const struct kb_tier_log 
 	if (rules->retention_ms < 0)
 		return;
 	report->expired = older_than(index, log->start, log->local_start,
-				     now_ms - rules->retention_ms, false);
+				     now_ms - rules->retention_ms);
 	if (rules->hold_ms >= 0)
 		report->overdue = older_than(index, log->start, report->expired.end,
-					     now_ms - rules->hold_ms, true);
+					     now_ms - rules->hold_ms);
 }
 
 bool kb_tier_has_below(const struct kb_tier_index *index, int64_t offset)

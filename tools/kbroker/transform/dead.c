@@ -134,7 +134,7 @@ bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *option
 	letter.headers_count += 6;
 	letter.headers = headers.bytes;
 	letter.headers_len = headers.len;
-	/* With the record's own timestamp, retention might delete the letter immediately. */
+	/* A letter's timestamp is the time of the failure. */
 	letter.timestamp = KBROKER_TIME_NOW;
 	good = kb_outbox_add(&dead->outbox, &letter, refusal);
 	if (good)

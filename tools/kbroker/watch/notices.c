@@ -37,8 +37,6 @@
 /* A failed append or .pipe is an error for so long, and then a warning */
 #define APPEND_ERROR_MS		(5 * 60000LL)
 #define APPEND_WARNING_MS	(24 * 3600 * 1000LL)
-/* The arrival of expired records is a warning for so long */
-#define EXPIRED_WARNING_MS	(24 * 3600 * 1000LL)
 /* A memory limit that was reached is an error for so long, and then a warning */
 #define LIMIT_ERROR_MS		(5 * 60000LL)
 #define LIMIT_WARNING_MS	(3600 * 1000LL)
@@ -450,45 +448,6 @@ static void check_pipes(struct kb_watch *watch)
 	if (failed > NAMED_MAX)
 		add(watch, "pipe_failed", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
 		    "A device has failed in %zu more topics.", failed - NAMED_MAX);
-}
-
-/* The warning ends early once the topic's configs would keep such records. */
-static bool expires_arrivals(const struct kb_snap_topic *topic)
-{
-	const struct kb_retention *retention = &topic->hold;
-
-	if (!topic->expired || topic->expired_age_ms > EXPIRED_WARNING_MS)
-		return false;
-	if (retention->groups && retention->held_ms != retention->ms)
-		return false;
-	return retention->ms >= 0 &&
-	       retention->ms - topic->expired_age_ms < topic->expired_oldest_ms;
-}
-
-static void check_arrivals(struct kb_watch *watch)
-{
-	const struct kb_snap *now = &watch->now;
-	char ago[24], oldest[24], limit[24];
-	size_t i, found = 0;
-
-	for (i = 0; i < now->topics_count; i++) {
-		const struct kb_snap_topic *topic = &now->topics[i];
-
-		if (!expires_arrivals(topic) || found++ >= NAMED_MAX)
-			continue;
-		add(watch, "records_too_old", KB_NOTICE_WARNING,
-		    kbroker_about("topic describe %s --configs", topic->name, "topic list"),
-		    "Topic %s received %" PRIu64 " record%s up to %s old, last %s ago, %s %s. %s",
-		    topic->name, topic->expired, plural(topic->expired),
-		    kb_human_span(topic->expired_oldest_ms, oldest),
-		    kb_human_span(topic->expired_age_ms, ago),
-		    "but retention deletes records after", kb_human_span(topic->hold.ms, limit),
-		    "Raise retention.ms or correct the timestamps, and resend what was deleted.");
-	}
-	if (found > NAMED_MAX)
-		add(watch, "records_too_old", KB_NOTICE_WARNING, kbroker("topic list --json"),
-		    "%zu more topics received records that are older than their retention.",
-		    found - NAMED_MAX);
 }
 
 /* ---- the cluster ---- */
@@ -1029,7 +988,6 @@ static void check_node(struct kb_watch *watch, const struct kb_snap *before)
 	check_flaws(watch);
 	check_appends(watch);
 	check_pipes(watch);
-	check_arrivals(watch);
 	check_space(watch);
 	kb_notices_find_tier(watch);
 	check_syncs(watch, before);

@@ -199,9 +199,6 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 		.held = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_HOLD_GROUPS),
 		.pipe_error = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PIPE_ERROR]),
 		.pipe_age_ms = kb_attr_s64(msg->attrs[KBROKER_A_TOPIC_PIPE_ERROR_AGE_MS]),
-		.expired = kb_attr_u64(msg->attrs[KBROKER_A_TOPIC_EXPIRED_RECORDS]),
-		.expired_age_ms = kb_attr_s64(msg->attrs[KBROKER_A_TOPIC_EXPIRED_AGE_MS]),
-		.expired_oldest_ms = kb_attr_s64(msg->attrs[KBROKER_A_TOPIC_EXPIRED_OLDEST_MS]),
 		.factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]),
 		.open = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
@@ -561,7 +558,7 @@ static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 	if (snap->topics_count)
 		qsort(snap->topics, snap->topics_count, sizeof(*snap->topics), compare_topics);
 	for (i = 0; i < snap->topics_count; i++)
-		if (snap->topics[i].held || snap->topics[i].expired)
+		if (snap->topics[i].held)
 			kb_retention_load(nl, snap->topics[i].name, &snap->topics[i].hold);
 	err = dump(nl, KBROKER_CMD_PARTITION_GET, take_partition, &taking);
 	if (err)

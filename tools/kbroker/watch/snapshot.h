@@ -103,9 +103,6 @@ struct kb_snap_part {
  * @hold: its retention, with the groups that it waits for; only if @held or @expired is set
  * @pipe_error: errno of the last failed close() of a device, 0 none
  * @pipe_age_ms: time since that close
- * @expired: records that were older than its retention.ms when they arrived
- * @expired_age_ms: time since the last of them arrived
- * @expired_oldest_ms: the greatest age that one of them had then
  * @factor: replication factor
  * @open: open devices
  * @first: index of its first partition
@@ -134,9 +131,6 @@ struct kb_snap_topic {
 	struct kb_retention hold;
 	uint32_t pipe_error;
 	int64_t pipe_age_ms;
-	uint64_t expired;
-	int64_t expired_age_ms;
-	int64_t expired_oldest_ms;
 	uint16_t factor;
 	uint32_t open;
 	size_t first;

@@ -30,8 +30,6 @@ static const struct kb_opt restore_opts[] = {
 	{ "without", 0, "acls|users|passwords|quotas|offsets|configs", "do not restore these; repeatable" },
 	{ "skip-damaged", 0, NULL, "skip the records in missing or corrupt objects" },
 	{ "accept-partial", 0, NULL, "exit with status 0 even if the backups are incomplete" },
-	{ "let-expire", 0, NULL,
-	  "proceed even if retention will delete most of a topic's records" },
 	{ "dry-run", 'n', NULL, "show what would be restored, and change nothing" },
 	KB_OPT_DAEMON_DIR,
 	KB_OPT_JOBS,

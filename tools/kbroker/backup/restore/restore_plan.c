@@ -349,12 +349,13 @@ int kb_restore_plan(struct kb_restoring *r)
 
 		ret = kb_restore_choose_configs(r, target) ?: kb_restore_find_ends(r, target);
 		/* All topics that are in the way are named at once. */
-		if (ret == KB_OK && (check_cut(target) || find_state(r, target) ||
-				     kb_restore_check_retention(r, target)))
+		if (ret == KB_OK && (check_cut(target) || find_state(r, target)))
 			refused = true;
 	}
 	ret = ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r) ?:
 	      kb_restore_plan_broker(r) ?: kb_restore_plan_tiers(r);
+	for (i = 0; i < r->count && ret == KB_OK; i++)
+		ret = kb_restore_check_retention(&r->targets[i]);
 	if (ret == KB_OK)
 		name_what_lacks(r);
 	return ret;

@@ -161,7 +161,14 @@ int kb_restore_check_options(const struct kb_restoring *r, const struct kb_resto
 	return ret;
 }
 
-/* How many of its records retention deletes at once. An object with older and newer ones counts unless @surely. */
+/* Copied records arrive now, so only those that stay in their tier can be too old. */
+static bool is_older(const struct kb_run *run, int64_t ms)
+{
+	return ms >= 0 && run->tier && run->tier->object &&
+	       kb_tier_object_time(run->tier->object) < kb_now_ms() - ms;
+}
+
+/* How many records retention deletes at once. An object at the size limit counts unless @surely. */
 static int64_t count_expired(const struct kb_saved_partition *part, int64_t end, int64_t ms, int64_t bytes, bool surely)
 {
 	int64_t expired = 0, size = 0;
@@ -172,7 +179,7 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	for (i = 0; i < part->count && part->runs[i].first < end; i++) {
 		const struct kb_run *run = &part->runs[i];
 
-		if (run->records && (ms < 0 || (surely ? run->newest : run->oldest) >= kb_now_ms() - ms) &&
+		if (run->records && !is_older(run, ms) &&
 		    (bytes < 0 || size - (surely ? run->bytes : 0) <= bytes))
 			break;
 		expired += run->records;
@@ -181,26 +188,13 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	return expired;
 }
 
-static int check_deleted(const struct kb_restore_target *target)
+static void warn_of_deleted(const struct kb_restore_target *target)
 {
-	int64_t offsets = 0;
-	int32_t p;
-
-	for (p = 0; p < target->saved->topic.partitions; p++)
-		offsets += target->ends[p] - target->saved->parts[p].start;
-	if (target->deleted > offsets / 2 && !kb_opt_has("let-expire"))
-		return kb_fail(ENODATA,
-			       "delete it, and restore it with '--config retention.ms=-1'; "
-			       "--let-expire accepts it as it is",
-			       "topic %s was restored, but %" PRId64 " of the backup's %" PRId64
-			       " offsets have since been deleted", target->name, target->deleted,
-			       offsets);
 	if (target->deleted)
 		kb_warn_hint("if you need them, restore the topic with --as and '--config retention.ms=-1'",
 			     "topic %s has deleted %" PRId64
 			     " of the backup's offsets since it was restored",
 			     target->name, target->deleted);
-	return KB_OK;
 }
 
 /* A mirror's topic has no retention.bytes until its promotion, which a restore as an ordinary topic skips. */
@@ -216,68 +210,29 @@ static void warn_of_size(const struct kb_restore_target *target)
 			     target->name);
 }
 
-/* Does @group get a position after the first record of partition @p? */
-static bool has_advanced(const struct kb_restoring *r, const struct kb_restore_target *target,
-			 int32_t p, enum kb_setting_kind kind, const char *group)
-{
-	bool found = false;
-	json_t *saved;
-	size_t i;
-
-	json_array_foreach(r->manifest.settings[kind], i, saved) {
-		char *name;
-
-		if (json_integer_value(json_object_get(saved, "partition")) != p ||
-		    kb_restore_target_of(r, saved) != target)
-			continue;
-		name = kb_setting_text(saved, "group");
-		if (!strcmp(name, group))
-			found = json_integer_value(json_object_get(saved, "offset")) >
-				target->saved->parts[p].start;
-		free(name);
-	}
-	return found;
-}
-
-/* Will one of @groups hold all records of partition @p? */
-static bool holds_all(const struct kb_restoring *r, const struct kb_restore_target *target,
-		      int32_t p, const char *groups)
-{
-	char *list = kb_strdup(groups), *rest = list, *group;
-	bool all = false;
-
-	while (!all && (group = strsep(&rest, ",")))
-		all = !has_advanced(r, target, p, KB_SETTING_OFFSET, group) &&
-		      !has_advanced(r, target, p, KB_SETTING_QUEUE, group);
-	free(list);
-	return all;
-}
-
-/* Returns the age at which restored records count as expired, or -1. A hold's time begins again. */
-static int64_t held_ms(const struct kb_restoring *r, const struct kb_restore_target *target,
-		       int32_t p, int64_t retention_ms)
+/* Returns the age at which records expire that a hold of @target may keep, or -1. */
+static int64_t held_ms(const struct kb_restore_target *target, int64_t retention_ms)
 {
 	const struct kb_config *groups = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_GROUPS);
 	const struct kb_config *max_ms = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_MAX);
 
 	if (!groups || !groups->value || !*groups->value)
 		return retention_ms;
-	if (kb_hold_retention_ms(0, max_ms ? max_ms->value : NULL) &&
-	    holds_all(r, target, p, groups->value))
-		return -1;
 	return kb_hold_retention_ms(retention_ms, max_ms ? max_ms->value : NULL);
 }
 
-int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_restore_target *target)
+int kb_restore_check_retention(const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
-	int64_t ms = kb_config_number(&target->configs, "retention.ms");
+	int64_t ms = target->attaches ? kb_config_number(&target->configs, "retention.ms") : -1;
 	int64_t bytes = kb_config_number(&target->configs, "retention.bytes");
 	int64_t most = 0, least = 0;
 	int32_t p;
 
-	if (!kb_target_unfinished(target))
-		return check_deleted(target);
+	if (!kb_target_unfinished(target)) {
+		warn_of_deleted(target);
+		return KB_OK;
+	}
 	if (policy && policy->value && !strstr(policy->value, "delete"))
 		return KB_OK;
 	warn_of_size(target);
@@ -286,14 +241,14 @@ int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_res
 	for (p = 0; p < target->saved->topic.partitions; p++) {
 		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
 		least += count_expired(&target->saved->parts[p], target->ends[p],
-				       held_ms(r, target, p, ms), bytes, true);
+				       held_ms(target, ms), bytes, true);
 	}
 	if (most > target->records)
 		most = target->records;
-	if (least > target->records / 2 && !kb_opt_has("let-expire"))
+	/* A tier may have the only copy, whereas a backup stays as it is. */
+	if (target->attaches && least > target->records / 2)
 		return kb_fail(ETIME,
-			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them; "
-			       "--let-expire accepts it",
+			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them",
 			       "retention would immediately delete up to %" PRId64
 			       " of the %" PRId64 " records of topic %s", most, target->records,
 			       target->name);
