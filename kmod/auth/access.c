@@ -385,6 +385,11 @@ static int kbr_process_check(const void *cred, const struct kbr_topic *topic, un
 	return kbr_access_check(topic, cred, what);
 }
 
+bool kbr_process_may_write(const struct cred *cred, const struct kbr_topic *topic)
+{
+	return !kbr_process_check(cred, topic, KBR_MAY_PRODUCE);
+}
+
 int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what)
 {
 	int err = kbr_access_check(topic, cred, what);

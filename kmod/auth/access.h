@@ -118,6 +118,8 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client);
  * Return: 0; -EACCES; -EROFS produce to an internal topic; -ERESTARTSYS; -ENXIO the topic is gone.
  */
 int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what);
+/** kbr_process_may_write() - may a process with @cred write to @topic? Nothing is audited */
+bool kbr_process_may_write(const struct cred *cred, const struct kbr_topic *topic);
 /** kbr_process_may_group() - may a process with an open device join the group @name? A refusal is audited */
 bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name);
 

@@ -76,6 +76,9 @@ enum kbr_broker_state {
 	KBR_BROKER_FAILED,
 };
 
+/* The free space of a broker's disk: at least 10 %, at least 3 %, or less */
+enum kbr_disk_space { KBR_DISK_AMPLE, KBR_DISK_LOW, KBR_DISK_CRITICAL };
+
 /**
  * struct kbr_broker - one broker
  * @ref: the namespace's table, the running state, each topic and each pending work item hold a reference
@@ -132,7 +135,7 @@ enum kbr_broker_state {
  * @crash: the stop simulates a crash (admin mutex, then @stop)
  * @release: work item that frees the broker, on the module's own workqueue
  * @upkeep: periodic work: retention, checkpoints, file cache, scrub; only it writes the members marked "(upkeep)"
- * @held: deletes what the groups of retention.hold.groups have finished; apart from @upkeep, as it waits for brokers
+ * @held: deletes the expired records that no group needs; not in @upkeep, as it waits for brokers
  * @losses: adjusts transactions and groups to logs that have lost records (ops/losses.c)
  * @own_files: restores removed files, on @ops_wq (ops/own_files.c)
  * @own_files_seen: a bit for each of these files that has existed (@ops_wq)
@@ -174,6 +177,7 @@ enum kbr_broker_state {
  * @lacked_space: an append has got -ENOSPC since the last round of upkeep (READ_ONCE)
  * @found_full: this round of upkeep has found the disk full (upkeep)
  * @withdrawn: enum kbroker_withdrawn (READ_ONCE)
+ * @disk_space: enum kbr_disk_space in the last round (upkeep; READ_ONCE)
  * @disk_full: the last round found the disk full: the controller should prefer other leaders
  *	(READ_ONCE)
  * @unsynced_wait: writers that wait for @env.unsynced_bytes or @forwards->bytes to
@@ -303,6 +307,7 @@ struct kbr_broker {
 	bool lacked_space;
 	bool found_full;
 	u8 withdrawn;
+	u8 disk_space;
 	bool disk_full;
 	wait_queue_head_t unsynced_wait;
 	bool throttled;

@@ -41,6 +41,7 @@ enum kbr_partition_state {
  * @opened: @log was opened and not yet closed (operations only, or inside an
  *	I/O section)
  * @has_minor: @minor was allocated
+ * @overdue: the last retention check has kept expired records for groups (READ_ONCE)
  * @sync_failures: counts syncs that failed; kbr_produce.failures is its value at
  *	an append, see kbr_partition_lost() (release/acquire)
  * @failed_from: log's synced end when the last sync failed (before @sync_failures)
@@ -73,6 +74,7 @@ struct kbr_partition {
 	u32 state;
 	bool opened;
 	bool has_minor;
+	bool overdue;
 	int error;
 	u32 sync_failures;
 	s64 failed_from;

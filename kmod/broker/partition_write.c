@@ -3,6 +3,7 @@
  * Writes to a partition, for every front end: validates batches, appends them, and requests their
  * sync. Access was checked when the device or the connection was opened.
  */
+#include <linux/kbroker_netlink.h>
 #include <linux/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
@@ -371,6 +372,13 @@ static bool kbr_partition_is_read_only(const struct kbr_topic *topic, const stru
 	return !p->internal && (topic->internal || READ_ONCE(topic->config.mirror) != p->mirror);
 }
 
+/* The end of a transaction must pass, or the group that holds the topic could not read on. */
+static bool kbr_partition_is_held(const struct kbr_partition *part, const struct kbr_produce *p)
+{
+	return READ_ONCE(part->topic->hold.state) == KBROKER_HOLD_STATE_REFUSING && !p->marker &&
+	       kbr_partition_state(part) == KBR_PARTITION_LEADER;
+}
+
 int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p)
 {
 	struct kbr_append append = { .now_ms = p->now_ms ?: kbr_clock_now_ms() };
@@ -428,6 +436,8 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	p->turn = NULL;
 	if (unlikely(kbr_partition_is_read_only(topic, p)))
 		return -EROFS;
+	if (unlikely(kbr_partition_is_held(part, p)))
+		return -ENOSPC;
 	if (unlikely(READ_ONCE(topic->config.log.tiered)) && kbr_partition_may_attach(part))
 		return -ENOLINK;
 	if (unlikely(p->transactional && READ_ONCE(part->returned))) {
@@ -499,6 +509,8 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 		      !kbr_dir_stat_space(broker->dir, &total, &avail) && avail >= len + KBR_PARTITION_PLENTY;
 
 	srcu_read_unlock(&broker->io, idx);
+	if (kbr_partition_is_held(part, &p))
+		return -ENOSPC;
 	if (plenty)
 		return 0;
 	return kbr_call_unlimited(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });

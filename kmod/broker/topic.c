@@ -87,6 +87,8 @@ static void kbr_topic_release(struct kref *ref)
 		kbr_latency_free(&topic->latency[i]);
 	kbr_config_set_free(&topic->config_set);
 	kbr_broker_put(topic->broker);
+	kfree(topic->hold.group);
+	kfree(topic->hold.overtaken);
 	kfree(topic->name);
 	kfree(topic);
 }

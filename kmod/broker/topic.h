@@ -57,6 +57,24 @@ struct kbr_topic_mishaps {
 };
 
 /**
+ * struct kbr_topic_hold - the groups that keep a topic's old records (ops/retention.c)
+ * @due: kbr_broker.held has to check the topic (WRITE_ONCE; xchg)
+ * @state: enum kbroker_hold_state of the partitions that this broker leads (READ_ONCE)
+ * @group: the group that causes @state, or NULL
+ * @overtaken: the last group whose unread records retention has deleted, or NULL
+ * @overtaken_ms: monotonic time of that deletion
+ *
+ * Only kbr_broker.held changes the other fields, under topics_sem.
+ */
+struct kbr_topic_hold {
+	int due;
+	u8 state;
+	char *group;
+	char *overtaken;
+	s64 overtaken_ms;
+};
+
+/**
  * struct kbr_topic - one topic
  * @node: in kbr_broker.topics
  * @by_id: in kbr_broker.topics_by_id
@@ -93,6 +111,7 @@ struct kbr_topic_mishaps {
  * @untiered: tiering was switched off, with deletion allowed, since the broker started (READ_ONCE)
  * @added_ms: monotonic time at which they were added; 0 if the start has found them (READ_ONCE)
  * @mishaps: since the broker started
+ * @hold: the groups that keep its old records
  */
 struct kbr_topic {
 	struct rb_node node;
@@ -126,6 +145,7 @@ struct kbr_topic {
 	bool untiered;
 	s64 added_ms;
 	struct kbr_topic_mishaps mishaps;
+	struct kbr_topic_hold hold;
 };
 
 /**

@@ -386,6 +386,18 @@ bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room)
 	return made;
 }
 
+u64 kbr_trash_spare_bytes(struct kbr_broker *broker)
+{
+	struct kbr_kept *kept, *next;
+	u64 bytes = 0;
+
+	mutex_lock(&broker->trash.lock);
+	rbtree_postorder_for_each_entry_safe(kept, next, &broker->trash.kept, node)
+		bytes += kept->pinned ? 0 : kept->bytes;
+	mutex_unlock(&broker->trash.lock);
+	return bytes;
+}
+
 /* Return how many bytes must be freed to leave other programs their share of the disk. */
 static u64 kbr_trash_lacks(struct kbr_broker *broker)
 {

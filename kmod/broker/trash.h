@@ -166,6 +166,8 @@ int kbr_trash_clear_way(struct kbr_partition *part);
  * Context: may take as long as removing a topic. Return: false if the trash has nothing left to remove.
  */
 bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room);
+/** kbr_trash_spare_bytes() - the size of the entries that a full disk would remove */
+u64 kbr_trash_spare_bytes(struct kbr_broker *broker);
 
 /**
  * kbr_trash_next() - overwrite @kept with a copy of the next entry; returns false at the end

@@ -32,6 +32,7 @@ static struct kbr_open_group *kbr_member_create(struct kbr_open *open, struct kb
 	memcpy(group->text, name->at, name->len);
 	group->name = (struct kbr_str) { .at = group->text, .len = name->len };
 	kbr_devgroup_member_init(&group->member);
+	group->member.writer = kbr_process_may_write(current_cred(), topic);
 	group->member.pid = open->handle.pid;
 	memcpy(group->member.comm, open->handle.comm, sizeof(group->member.comm));
 	err = kbr_devgroup_join(&group->member, topic, name);

@@ -16,14 +16,15 @@ bool kbr_jobs_is_admin(const struct kbr_topic *topic, const struct cred *cred)
 struct kbr_open_queue *kbr_jobs_create(struct kbr_open *open, struct kbr_topic *topic,
 				       const struct kbr_str *name, bool words)
 {
+	u8 flags = (kbr_jobs_is_admin(topic, current_cred()) ? KBR_SHARE_MAY_CREATE : 0) |
+		   (kbr_process_may_write(current_cred(), topic) ? KBR_SHARE_WRITER : 0);
 	struct kbr_open_queue *queue;
 	int err;
 
 	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
 	if (!queue)
 		return ERR_PTR(-ENOMEM);
-	err = kbr_worker_open(&queue->worker, topic, name, &open->handle,
-			      kbr_jobs_is_admin(topic, current_cred()));
+	err = kbr_worker_open(&queue->worker, topic, name, &open->handle, flags);
 	if (err) {
 		kfree(queue);
 		return ERR_PTR(err == -ENODEV ? -ENXIO : err);

@@ -7,11 +7,13 @@
 
 #include "codec/wire.h"
 
+#define KBR_HOLD_MIRROR	"__mirror:"
+
 /** kbr_group_is_hold() - is @name reserved for a hold? Only netlink may change such a group */
 static inline bool kbr_group_is_hold(const struct kbr_str *name)
 {
 	return name->len > 9 &&
-	       (!memcmp(name->at, "__backup:", 9) || !memcmp(name->at, "__mirror:", 9));
+	       (!memcmp(name->at, "__backup:", 9) || !memcmp(name->at, KBR_HOLD_MIRROR, 9));
 }
 
 #endif /* _KBR_CODEC_HOLD_H */

@@ -246,7 +246,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * The time to retain records. A segment is deleted once this has passed since both its last
 	 * record's arrival and its newest timestamp, or later if the clock has jumped or
-	 * ``retention.hold.groups`` holds the segment. -1 means no limit.
+	 * ``retention.hold.groups`` holds the segment. -1 means no limit. While neither the topic
+	 * nor its broker sets this, every group holds the records that it has not finished.
+	 * Kafka: never waits for a group.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),
 	  -1, S64_MAX, 168 * KBR_HOUR_MS },
@@ -325,7 +327,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold) },
 	/*
-	 * The maximum time for which ``retention.hold.groups`` holds an unfinished segment.
+	 * The maximum time for which an idle group, or one in ``retention.hold.groups``, holds an
+	 * unfinished segment.
 	 * ``retention.ms`` applies again once both the segment's newest record and its last write
 	 * are older than this. -1 means no limit. It is listed only while it is set.
 	 * Kafka: has no such config.
@@ -690,10 +693,13 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * The time to retain the committed offsets of a consumer group after its last member has
 	 * left. While the group has members, an offset expires this long after its last commit, but
-	 * only if no member subscribes to its topic. The offsets of a group with open devices do
+	 * only if no member subscribes to its topic. Unless this config is set, an offset also
+	 * stays until its record is deleted, or offsets fill half of ``group.memory.max.bytes``,
+	 * which removes the oldest first. The offsets of a group with open devices do
 	 * not expire, nor do those in which ``kbroker group redrive`` stores its progress. A share
 	 * group expires after this time without members, but only if it has no start offset in any
 	 * partition.
+	 * Kafka: offsets expire whether or not their records still exist.
 	 */
 	{ "offsets.retention.minutes", NULL, KBR_CONFIG_U32, BROKER(offsets_retention_minutes),
 	  1, INT_MAX, 10080 },
@@ -996,6 +1002,7 @@ void kbr_broker_config_default(struct kbr_broker_config *config)
 		value.number = kbr_broker_configs[i].initial;
 		kbr_config_store(&kbr_broker_configs[i], config, &value);
 	}
+	config->topic.log.chosen_ms = KBR_RETENTION_UNSET;
 	config->files_max = clamp_t(u64, kbr_config_ram() / KBR_CONFIG_RAM_FOR_FILES, KBR_BROKER_FILES_MAX,
 				    KBR_BROKER_PARTITIONS_MAX);
 }
@@ -1035,6 +1042,20 @@ static bool kbr_config_is_unit(const char *name)
 	return false;
 }
 
+/* Is config @name set, either directly or through an alias in coarser units? */
+static bool kbr_broker_config_is_set(const struct kbr_config_set *set, const char *name)
+{
+	unsigned int i;
+
+	if (kbr_config_set_get(set, name))
+		return true;
+	for (i = 0; i < ARRAY_SIZE(kbr_config_units); i++)
+		if (!strcmp(kbr_config_units[i].target, name) &&
+		    kbr_config_set_get(set, kbr_config_units[i].name))
+			return true;
+	return false;
+}
+
 int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_config_set *set,
 			    struct kbr_refusal *why)
 {
@@ -1061,6 +1082,9 @@ int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_c
 			return err;
 		kbr_config_store(def, of_topics ? (void *)&config->topic : config, &value);
 	}
+	if (kbr_broker_config_is_set(set, "log.retention.ms"))
+		config->topic.log.chosen_ms = config->topic.log.retention_ms;
+	config->offsets_retention_set = kbr_config_set_get(set, "offsets.retention.minutes");
 	if (config->topic.unclean_election || config->topic.log.tiered)
 		return kbr_refuse(why, -EOPNOTSUPP, 0,
 				  "config %s can be true for individual topics only, not for a broker",
@@ -1111,6 +1135,8 @@ int kbr_topic_config_apply(struct kbr_topic_config *config, const struct kbr_bro
 			return err;
 		kbr_config_store(def, config, &value);
 	}
+	if (kbr_config_set_get(set, "retention.ms"))
+		config->log.chosen_ms = config->log.retention_ms;
 	/* The broker's default does not compact a tiered topic. */
 	if (config->log.tiered && !kbr_config_set_get(set, "cleanup.policy"))
 		config->log.compact = false;
@@ -1126,6 +1152,7 @@ void kbr_topic_config_publish(struct kbr_topic_config *to, const struct kbr_topi
 		kbr_config_load(&kbr_topic_configs[i], from, &value);
 		kbr_config_store(&kbr_topic_configs[i], to, &value);
 	}
+	WRITE_ONCE(to->log.chosen_ms, from->log.chosen_ms);
 }
 
 void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_broker_config *from)
@@ -1138,6 +1165,7 @@ void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_br
 		kbr_config_load(&kbr_broker_configs[i], from, &value);
 		kbr_config_store(&kbr_broker_configs[i], to, &value);
 	}
+	WRITE_ONCE(to->offsets_retention_set, from->offsets_retention_set);
 	smp_store_release(&to->version, to->version + 1);	/* pairs with kbr_group_configs_version() */
 }
 
@@ -1218,20 +1246,6 @@ const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 	kbr_config_show(def, config, kbr_config_set_get(set, def->name), value);
 	*is_default = !kbr_config_set_get(set, def->name);
 	return def->broker || !*is_default ? def->name : "";
-}
-
-/* Is config @name set, either directly or through an alias in coarser units? */
-static bool kbr_broker_config_is_set(const struct kbr_config_set *set, const char *name)
-{
-	unsigned int i;
-
-	if (kbr_config_set_get(set, name))
-		return true;
-	for (i = 0; i < ARRAY_SIZE(kbr_config_units); i++)
-		if (!strcmp(kbr_config_units[i].target, name) &&
-		    kbr_config_set_get(set, kbr_config_units[i].name))
-			return true;
-	return false;
 }
 
 int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_config_set *set)

@@ -185,6 +185,7 @@ struct kbr_token_config {
  * @offset_metadata_max: offset.metadata.max.bytes
  * @offsets_check_ms: offsets.retention.check.interval.ms
  * @offsets_retention_minutes: offsets.retention.minutes
+ * @offsets_retention_set: that config is set, so offsets can expire before their records
  * @offsets_partitions: offsets.topic.num.partitions
  * @txn_partitions: transaction.state.log.num.partitions
  * @txn_timeout_ms_max: transaction.max.timeout.ms
@@ -259,6 +260,7 @@ struct kbr_broker_config {
 	u32 offset_metadata_max;
 	s64 offsets_check_ms;
 	u32 offsets_retention_minutes;
+	bool offsets_retention_set;
 	u32 offsets_partitions;
 	u32 txn_partitions;
 	u32 txn_timeout_ms_max;

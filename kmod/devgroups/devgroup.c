@@ -82,7 +82,7 @@ void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp)
 {
 	const struct kbr_group_offset found = kbr_devgroup_part_offset(sp);
 
-	sp->lasting = found.expire_ms == KBR_DEVGROUP_NEVER_MS;
+	sp->lasting = found.expire_ms == KBR_GROUP_EXPIRE_NEVER;
 	sp->stored = found.offset;
 	WRITE_ONCE(sp->counted, sp->stored);
 }
@@ -514,6 +514,8 @@ void kbr_devgroup_add(struct kbr_devgroup *dg, struct kbr_devgroup_member *membe
 {
 	mutex_lock(&dg->lock);
 	member->dg = dg;
+	if (member->writer)
+		WRITE_ONCE(dg->writer, true);
 	list_add_tail(&member->node, &dg->members);
 	WRITE_ONCE(dg->members_count, dg->members_count + 1);
 	kbr_devgroup_balance(dg);

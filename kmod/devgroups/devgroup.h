@@ -109,9 +109,6 @@ struct kbr_devgroup_part {
 	bool lasting;
 };
 
-/* The end of the year 9999. Without its offsets, a group would repeat committed output. */
-#define KBR_DEVGROUP_NEVER_MS	253402300799000LL
-
 #define KBR_DEVGROUP_PART_DIRTY	0	/* the part is in kbr_devgroup.dirty */
 
 /**
@@ -168,6 +165,7 @@ struct kbr_devgroup_txn {
  * @away: the member gets no partitions, because it is stale, is leaving or has no weight (kbr_devgroup.lock)
  * @notify: the member must be woken (kbr_devgroup.lock)
  * @proxy: the member represents a node at the coordinator
+ * @writer: the opener may also write to the topic
  * @weight: number of devices that the member represents (kbr_devgroup.lock)
  * @has: number of partitions that have this member as target (kbr_devgroup.lock)
  * @quota: number of partitions that the member should have (kbr_devgroup.lock)
@@ -199,6 +197,7 @@ struct kbr_devgroup_member {
 	bool away;
 	bool notify;
 	bool proxy;
+	bool writer;
 	unsigned int weight;
 	unsigned int has;
 	unsigned int quota;
@@ -237,6 +236,7 @@ struct kbr_devgroup_member {
  * @local: state of a local group at a cluster node, or NULL
  * @lead: state of the leading group at the coordinator, or NULL
  * @grants: at the coordinator, its epoch as the upper half of each &struct kbr_devgroup_part.grant
+ * @writer: a member that may also write to the topic has joined (READ_ONCE)
  * @ended: the device group has stopped, so no more records count as consumed (READ_ONCE; set under @lock)
  */
 struct kbr_devgroup {
@@ -261,6 +261,7 @@ struct kbr_devgroup {
 	struct kbr_devgroup_local *local;
 	struct kbr_devgroup_lead *lead;
 	u64 grants;
+	bool writer;
 	bool ended;
 };
 

@@ -792,6 +792,8 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 		return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? 0 : code;
 	dg = kbr_devgroup_lead_get(group, message, news, granted, &code);
 	if (dg) {
+		if (message->writer)
+			WRITE_ONCE(dg->writer, true);
 		mutex_lock(&dg->commit_lock);
 		code = kbr_devgroup_lead_admit(dg, message->members) ?:
 		       kbr_devgroup_lead_take(dg, from, epoch, message, r);

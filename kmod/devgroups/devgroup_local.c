@@ -187,6 +187,7 @@ static bool kbr_local_write(struct kbr_devgroup_update *update, struct kbr_wire_
 	const char *topic = dg->topic->name;
 	struct kbr_devgroup_message message = {
 		.kind = KBR_DEVGROUP_STATE,
+		.writer = READ_ONCE(dg->writer) && kbr_cluster_has_level(dg->topic->broker, 11),
 		.group = kbr_local_group(local),
 		.topic = { .at = topic, .len = strlen(topic) },
 		.sequence = kbr_devgroup_sequence(kbr_local_broker(local)),

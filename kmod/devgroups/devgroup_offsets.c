@@ -199,7 +199,8 @@ void kbr_devgroup_offset_init(struct kbr_group_offset *offset, const struct kbr_
 		.offset = position,
 		.leader_epoch = -1,
 		.metadata = { .at = "" },
-		.expire_ms = sp->lasting ? KBR_DEVGROUP_NEVER_MS : -1,
+		.expire_ms = sp->lasting ? KBR_GROUP_EXPIRE_NEVER : -1,
+		.writer = READ_ONCE(sp->dg->writer),
 	};
 	memcpy(offset->topic_id, topic->id, sizeof(topic->id));
 }

@@ -711,6 +711,10 @@ static void kbr_groups_expire(struct kbr_groups *groups, s64 now_ms)
 	struct kbr_group *group, *next;
 	struct kbr_str none = { .len = -1 };
 
+	/* While memory is short, each check removes the oldest eighth of the span of idle times. */
+	groups->evict_ms = kbr_groups_are_crowded(groups) ?
+			   groups->oldest_ms + div_s64(now_ms - groups->oldest_ms, 8) : 0;
+	groups->oldest_ms = now_ms;
 	for (group = kbr_group_next_any(groups, &none); group; group = next) {
 		/* Skip a group that is still being loaded: the log may hold a newer commit. */
 		if (kbr_coord_is_here(&groups->coord, group->partition)) {

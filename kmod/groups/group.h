@@ -288,6 +288,8 @@ struct kbr_group_assignment {
  * @metadata: the client's metadata, at most offset.metadata.max.bytes
  * @commit_ms: commit time (wall clock); ignored in an argument
  * @expire_ms: expiry time; -1 means offsets.retention.minutes after the group became empty
+ * @writer: the committer may also write to the topic, so the offset can hold it without a limit
+ * @reset: an administrator moves the offset, which keeps @writer and @expire_ms of its predecessor
  * @code: Kafka's error for this offset; the caller sets it beforehand if it has already refused the offset
  */
 struct kbr_group_offset {
@@ -300,8 +302,13 @@ struct kbr_group_offset {
 	struct kbr_str metadata;
 	s64 commit_ms;
 	s64 expire_ms;
+	bool writer;
+	bool reset;
 	s16 code;
 };
+
+/* The end of the year 9999. Without its offsets, a transform would repeat committed output. */
+#define KBR_GROUP_EXPIRE_NEVER	253402300799000LL
 
 /* For group_devices.c */
 /**

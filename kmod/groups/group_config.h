@@ -28,7 +28,9 @@ struct kbr_config_set;
 #define KBR_SHARE_MAY_CREATE	BIT(1)
 /* Per-topic flag that stored groups may have. It has no effect. */
 #define KBR_SHARE_OWNER		BIT(2)
-#define KBR_SHARE_OPENERS	(KBR_SHARE_MAY_CREATE | KBR_SHARE_OWNER)
+/* Per-topic flag: a worker, consumer or administrator may also write to the topic. */
+#define KBR_SHARE_WRITER	BIT(3)
+#define KBR_SHARE_OPENERS	(KBR_SHARE_MAY_CREATE | KBR_SHARE_OWNER | KBR_SHARE_WRITER)
 
 enum kbr_share_reset { KBR_SHARE_LATEST, KBR_SHARE_EARLIEST, KBR_SHARE_BY_DURATION };
 

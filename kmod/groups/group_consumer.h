@@ -188,9 +188,9 @@ struct kbr_consumer {
  * @assignor: server-side assignor
  * @owned: partitions that the client owns
  * @owned_known: @owned is not null
- * @may_read: checks whether the client may read @topic; called for topics that match @regex
- * @access: version that changes whenever the results of @may_read may have changed
- * @ctx: for @may_read
+ * @may_use: checks whether the client may access @topic for @what (KBR_MAY_*), without an audit
+ * @access: version that changes whenever the results of @may_use may have changed
+ * @ctx: for @may_use
  * @session_ms: the group's session timeout, which kbr_consumer_beat() fills in
  */
 struct kbr_consumer_beat {
@@ -207,7 +207,7 @@ struct kbr_consumer_beat {
 	struct kbr_str assignor;
 	struct kbr_group_parts owned;
 	bool owned_known;
-	bool (*may_read)(void *ctx, const struct kbr_topic *topic);
+	bool (*may_use)(void *ctx, const struct kbr_topic *topic, unsigned int what);
 	u32 access;
 	void *ctx;
 	s32 session_ms;

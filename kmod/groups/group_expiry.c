@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Committed offsets are removed when they expire or their topic is deleted.
+ * Committed offsets are removed when they expire or their topic is deleted. By default an offset
+ * expires only after its record, or else the group would skip or repeat records when it returns.
  *
  * A deleted topic may be undeleted, and its offsets with it. Until then they are kept under a name that no topic
  * can have, a colon and the topic's id, and no client sees them. They get the topic's name again when a topic with
  * that id exists, and otherwise expire together with the topic's records (deleted.topic.retention.ms).
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/err.h>
 #include <linux/overflow.h>
 #include <linux/string.h>
@@ -14,6 +17,7 @@
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/dead_letter.h"
+#include "codec/hold.h"
 #include "control/config_set.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
@@ -165,24 +169,59 @@ static bool kbr_group_has_newer(struct kbr_group *group, const struct kbr_group_
 
 /* ---- expiry ---- */
 
+/* If the group had members, the retention time starts when the last member left. */
+static s64 kbr_group_entry_idle_ms(const struct kbr_group *group,
+				   const struct kbr_group_entry *entry)
+{
+	bool left = group->state == KBR_GROUP_EMPTY && group->protocol_type.len > 0;
+
+	return left ? max(group->state_ms, entry->commit_ms) : entry->commit_ms;
+}
+
 static bool kbr_group_entry_due(struct kbr_group *group, const struct kbr_group_entry *entry,
 				s64 now_ms)
 {
 	struct kbr_broker *broker = group->groups->broker;
-	s64 since = entry->commit_ms;
+	s64 since = kbr_group_entry_idle_ms(group, entry);
 
 	if (entry->expire_ms >= 0)
 		return now_ms >= entry->expire_ms;
 	/* A redrive group resends dead letters, which never expire. Without its offsets it would resend them all. */
 	if (group->name.len > strlen(KBR_REDRIVE_GROUP) && str_has_prefix(group->name.at, KBR_REDRIVE_GROUP))
 		return false;
-	/* If the group had members, the retention time starts when the last member left. */
-	if (group->state == KBR_GROUP_EMPTY && group->protocol_type.len > 0)
-		since = max(group->state_ms, since);
 	return now_ms - since >= READ_ONCE(broker->config.offsets_retention_minutes) * 60000LL;
 }
 
-/* Does the topic's retention wait for @group? Without its offset the group could skip the records kept for it. */
+bool kbr_group_is_listed(const struct kbr_group *group, const struct kbr_topic *topic)
+{
+	return kbr_config_list_find(kbr_config_set_get(&topic->config_set, KBR_HOLD_GROUPS) ?: "",
+				    group->name.at, group->name.len);
+}
+
+/* Does @entry, whose time has passed, stay because @part may still have its record? */
+static bool kbr_group_entry_lasts(struct kbr_group *group, const struct kbr_group_entry *entry,
+				  struct kbr_partition *part)
+{
+	s64 since = kbr_group_entry_idle_ms(group, entry);
+	struct kbr_groups *groups = group->groups;
+
+	if (entry->writer && str_has_prefix(group->name.at, KBR_HOLD_MIRROR))
+		return true;
+	if (entry->expire_ms >= 0 || READ_ONCE(groups->broker->config.offsets_retention_set) ||
+	    entry->overtaken || (part && kbr_partition_serves(part) &&
+				 entry->offset < kbr_log_floor(&part->log)))
+		return false;
+	if (since < groups->evict_ms) {
+		pr_warn_ratelimited("%s: removing idle offsets of group %*pE: %s\n",
+				    groups->broker->name, group->name.len, group->name.at,
+				    "offsets fill half of group.memory.max.bytes");
+		return false;
+	}
+	groups->oldest_ms = min(groups->oldest_ms, since);
+	return true;
+}
+
+/* Is @entry still needed? Without it, the group could skip the records that are kept for it. */
 static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_group_entry *entry)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(group->groups->broker, entry->topic->text);
@@ -191,9 +230,11 @@ static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_grou
 	if (!topic)
 		return false;
 	down_read(&topic->broker->topics_sem);
-	holds = kbr_config_list_find(kbr_config_set_get(&topic->config_set, KBR_HOLD_GROUPS) ?: "", group->name.at,
-				     group->name.len);
+	holds = kbr_group_is_listed(group, topic);
 	up_read(&topic->broker->topics_sem);
+	if (!holds)
+		holds = kbr_group_entry_lasts(group, entry,
+					      kbr_topic_partition(topic, entry->partition));
 	kbr_topic_put(topic);
 	return holds;
 }

@@ -21,6 +21,8 @@ void kbr_groups_topic_changed(struct kbr_broker *broker);
 void kbr_groups_topic_added(struct kbr_broker *broker, const struct kbr_topic *topic);
 /** kbr_group_expire_locked() - append tombstones for offsets that have expired at @now_ms; true if it appended any */
 bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms);
+/** kbr_group_is_listed() - does retention.hold.groups of @topic name @group? Needs topics_sem */
+bool kbr_group_is_listed(const struct kbr_group *group, const struct kbr_topic *topic);
 /** kbr_group_any_back_locked() - does the group have saved offsets of a deleted topic that has been undeleted? */
 bool kbr_group_any_back_locked(struct kbr_group *group);
 /** kbr_group_kept_locked() - the offset of @partition saved when the now undeleted @topic was deleted, or NULL */

@@ -21,11 +21,13 @@
 
 #include <linux/kref.h>
 #include <linux/list.h>
+#include <linux/math64.h>
 #include <linux/mutex.h>
 #include <linux/rbtree.h>
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "base/clock.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
 #include "codec/kafka_error.h"
@@ -60,6 +62,8 @@ struct kbr_share_group;
  * @kept: number of offsets of deleted topics that all groups keep for an undelete
  * @topics: change counter, incremented when a topic is created, deleted or gets more partitions
  * @checked_ms: when the broker's periodic work last checked for expired offsets
+ * @oldest_ms: since when the oldest offset that only its record keeps was idle, in that check
+ * @evict_ms: in that check, such offsets expire if they were idle since before this time
  * @news_lock: guards @news and @silent
  * @news: changed groups whose events are not raised yet; holds a reference to each
  * @tell: work item that raises the events for @news
@@ -82,6 +86,8 @@ struct kbr_groups {
 	atomic_t kept;
 	atomic_t topics;
 	s64 checked_ms;
+	s64 oldest_ms;
+	s64 evict_ms;
 	spinlock_t news_lock;
 	struct list_head news;
 	struct work_struct tell;
@@ -264,6 +270,10 @@ struct kbr_group_text {
  * @partition: partition number
  * @leader_epoch: -1 if unknown
  * @next_epoch: see group_truncation.c; 0 if unknown
+ * @writer: see struct kbr_group_offset
+ * @overtaken: the partition's leader has reported a log start above @offset
+ * @used_minute: kbr_group_minute() when the offset was committed or loaded, or retention last found
+ *	a member that subscribes to its topic
  * @metadata_len: bytes of @metadata
  * @metadata: the client's metadata
  */
@@ -280,9 +290,18 @@ struct kbr_group_entry {
 	s32 partition;
 	s32 leader_epoch;
 	u32 next_epoch;
+	bool writer;
+	bool overtaken;
+	u16 used_minute;
 	u32 metadata_len;
 	char metadata[];
 };
+
+/** kbr_group_minute() - the monotonic time in minutes, which wraps after 45 days */
+static inline u16 kbr_group_minute(void)
+{
+	return div_s64(kbr_clock_mono_ms(), 60 * MSEC_PER_SEC);
+}
 
 /** enum kbr_group_txn_end - does an append end a transaction? */
 enum kbr_group_txn_end {

@@ -48,9 +48,13 @@ static const u8 kbr_group_topic_header[] = {
 /* Encoded start of a second header, with kbr_group_entry.next_epoch minus 1 if that is known */
 static const u8 kbr_group_epoch_header[] = { 2 * 5, 'e', 'p', 'o', 'c', 'h', 2 * 4 };
 
+/* The last header, without a value, if kbr_group_entry.writer is set */
+static const u8 kbr_group_writer_header[] = { 2 * 6, 'w', 'r', 'i', 't', 'e', 'r', 0 };
+
 #define KBR_GROUP_ID_END	(sizeof(kbr_group_topic_header) + 16)
 #define KBR_GROUP_EPOCH_AT	(KBR_GROUP_ID_END + sizeof(kbr_group_epoch_header))
-#define KBR_GROUP_HEADERS_LEN	(KBR_GROUP_EPOCH_AT + 4)
+#define KBR_GROUP_EPOCH_END	(KBR_GROUP_EPOCH_AT + 4)
+#define KBR_GROUP_HEADERS_LEN	(KBR_GROUP_EPOCH_END + sizeof(kbr_group_writer_header))
 
 struct kbr_partition *kbr_group_log_part(const struct kbr_group *group)
 {
@@ -176,7 +180,7 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 static void kbr_group_put_headers(struct kbr_record *rec, const struct kbr_group_entry *entry,
 				  u8 buf[KBR_GROUP_HEADERS_LEN])
 {
-	/* The offset of a deleted topic is stored with the topic's id as its only header. */
+	/* The offset of a deleted topic is stored without an epoch. */
 	bool epoch = entry->next_epoch && !kbr_group_entry_is_kept(entry);
 
 	memcpy(buf, kbr_group_topic_header, sizeof(kbr_group_topic_header));
@@ -184,8 +188,10 @@ static void kbr_group_put_headers(struct kbr_record *rec, const struct kbr_group
 	memcpy(buf + KBR_GROUP_ID_END, kbr_group_epoch_header, sizeof(kbr_group_epoch_header));
 	put_unaligned_be32(entry->next_epoch - 1, buf + KBR_GROUP_EPOCH_AT);
 	rec->headers = buf;
-	rec->headers_len = epoch ? KBR_GROUP_HEADERS_LEN : KBR_GROUP_ID_END;
-	rec->headers_count = 1 + epoch;
+	rec->headers_len = epoch ? KBR_GROUP_EPOCH_END : KBR_GROUP_ID_END;
+	memcpy(buf + rec->headers_len, kbr_group_writer_header, sizeof(kbr_group_writer_header));
+	rec->headers_len += entry->writer ? sizeof(kbr_group_writer_header) : 0;
+	rec->headers_count = 1 + epoch + entry->writer;
 }
 
 /*
@@ -483,6 +489,16 @@ int kbr_group_append_txn_locked(struct kbr_group *group, struct list_head *entri
 
 /* ---- loading ---- */
 
+/* Do the headers of @rec have the array @head at the position @at, and then @more bytes? */
+#define kbr_group_has_header(rec, at, head, more) \
+	__kbr_group_has_header(rec, at, head, sizeof(head), more)
+
+static bool __kbr_group_has_header(const struct kbr_record *rec, size_t at, const u8 *head,
+				   size_t len, size_t more)
+{
+	return rec->headers_len >= at + len + more && !memcmp(rec->headers + at, head, len);
+}
+
 static int kbr_group_load_offset(struct kbr_group *group, const struct kbr_group_key *key,
 				 const struct kbr_batch *batch, const struct kbr_record *rec)
 {
@@ -511,13 +527,12 @@ static int kbr_group_load_offset(struct kbr_group *group, const struct kbr_group
 		offset.commit_ms = value.commit_ms;
 		offset.expire_ms = value.expire_ms;
 	}
-	if (rec->headers_len >= KBR_GROUP_ID_END &&
-	    !memcmp(rec->headers, kbr_group_topic_header, sizeof(kbr_group_topic_header)))
+	if (kbr_group_has_header(rec, 0, kbr_group_topic_header, 16))
 		memcpy(offset.topic_id, rec->headers + sizeof(kbr_group_topic_header), 16);
-	if (rec->headers_len >= KBR_GROUP_HEADERS_LEN &&
-	    !memcmp(rec->headers + KBR_GROUP_ID_END, kbr_group_epoch_header,
-		    sizeof(kbr_group_epoch_header)))
+	if (kbr_group_has_header(rec, KBR_GROUP_ID_END, kbr_group_epoch_header, 4))
 		offset.next_epoch = get_unaligned_be32(rec->headers + KBR_GROUP_EPOCH_AT) + 1;
+	offset.writer = kbr_group_has_header(rec, KBR_GROUP_ID_END, kbr_group_writer_header, 0) ||
+			kbr_group_has_header(rec, KBR_GROUP_EPOCH_END, kbr_group_writer_header, 0);
 	/* Allow a tombstone even above the memory limit, because it frees memory. */
 	entry = kbr_group_entry_new(group, &offset, !rec->value);
 	if (IS_ERR(entry))

@@ -58,6 +58,12 @@ static s64 kbr_groups_offsets_room(const struct kbr_groups *groups)
 	       (atomic64_read(&groups->bytes) - atomic64_read(&groups->member_bytes));
 }
 
+bool kbr_groups_are_crowded(const struct kbr_groups *groups)
+{
+	return kbr_groups_offsets_max(groups) - kbr_groups_offsets_room(groups) >
+	       kbr_groups_max(groups) / 2;
+}
+
 bool kbr_group_holder_may_grow(const struct kbr_group *group)
 {
 	const struct kbr_groups *groups = group->groups;

@@ -14,6 +14,7 @@
 #include <linux/types.h>
 
 struct kbr_group;
+struct kbr_groups;
 struct kbr_str;
 
 /* As @granted of kbr_group_mem_alloc(), skips the limit check; for small allocations, or sizes already checked. */
@@ -57,5 +58,7 @@ bool kbr_group_txn_offset_fits(const struct kbr_group *group);
 void kbr_group_set_holder(struct kbr_group *group, u16 holder);
 /** kbr_group_uncharge() - release all remaining charges of a group that is being freed */
 void kbr_group_uncharge(struct kbr_group *group);
+/** kbr_groups_are_crowded() - do offsets use more than half of group.memory.max.bytes? */
+bool kbr_groups_are_crowded(const struct kbr_groups *groups);
 
 #endif /* _KBR_GROUPS_GROUP_MEMORY_H */

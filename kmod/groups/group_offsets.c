@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/tree.h"
 #include "broker/partition_txn.h"
+#include "codec/hold.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_consumer_log.h"
@@ -183,6 +184,9 @@ struct kbr_group_entry *kbr_group_entry_new(struct kbr_group *group,
 	entry->next_epoch = offset->next_epoch;
 	entry->commit_ms = offset->commit_ms;
 	entry->expire_ms = offset->expire_ms;
+	entry->writer = offset->writer;
+	entry->overtaken = false;
+	entry->used_minute = kbr_group_minute();
 	entry->record = -1;
 	entry->record_bytes = 0;
 	entry->metadata_len = len;
@@ -215,6 +219,7 @@ void kbr_group_entry_tell(const struct kbr_group_entry *entry, struct kbr_group_
 		.metadata = { .at = entry->metadata, .len = entry->metadata_len },
 		.commit_ms = entry->commit_ms,
 		.expire_ms = entry->expire_ms,
+		.writer = entry->writer,
 	};
 	memcpy(to->topic_id, entry->topic_id, sizeof(to->topic_id));
 }
@@ -476,6 +481,18 @@ static bool kbr_group_replaces(struct kbr_group *group, const struct kbr_group_o
 	return old && (s32)old->metadata_len >= offset->metadata.len;
 }
 
+/* A reset does not change whose offset it is, or how long it holds its records. */
+static void kbr_group_inherit(struct kbr_group *group, struct kbr_group_offset *offset)
+{
+	struct kbr_group_entry *old = kbr_group_entry_find(group, &offset->topic, offset->partition);
+
+	if (!old || kbr_group_is_hold(&group->name) || kbr_group_entry_check_topic(group, old))
+		return;
+	offset->writer = old->writer;
+	if (old->expire_ms == KBR_GROUP_EXPIRE_NEVER)
+		offset->expire_ms = old->expire_ms;
+}
+
 /* Allocate an entry for each of @offsets that has no error code. Returns Kafka's error. */
 static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offset *offsets,
 				  unsigned int count, bool in_txn, struct list_head *entries)
@@ -486,6 +503,8 @@ static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offs
 	for (i = 0; i < count; i++) {
 		if (offsets[i].code)
 			continue;
+		if (offsets[i].reset)
+			kbr_group_inherit(group, &offsets[i]);
 		entry = kbr_group_offset_fits(group) ? kbr_group_entry_new(group, &offsets[i], false) :
 						       ERR_PTR(-EDQUOT);
 		if (PTR_ERR_OR_ZERO(entry) == -EDQUOT && kbr_group_replaces(group, &offsets[i]) &&

@@ -11,6 +11,7 @@
 #include <linux/sort.h>
 #include <linux/string.h>
 
+#include "broker/mode.h"
 #include "codec/regex.h"
 #include "groups/group_consumer.h"
 #include "groups/group_devices.h"
@@ -231,7 +232,7 @@ static int kbr_consumer_match(struct kbr_group *group, struct kbr_regex *regex,
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		if (kbr_regex_match(regex, topic->name, strlen(topic->name)) &&
-		    beat->may_read(beat->ctx, topic)) {
+		    beat->may_use(beat->ctx, topic, KBR_MAY_LOOK)) {
 			kbr_put_string(&matched, topic->name);
 			count++;
 		}

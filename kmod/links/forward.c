@@ -72,6 +72,8 @@ static bool kbr_link_get_produced(struct kbr_wire_reader *r, struct kbr_link_pro
 	produced->log_append_time = kbr_get_s64(r);
 	if (produced->err == -EIO && produced->base_offset == KBR_FORWARD_FULL)
 		produced->err = -ENOSPC;
+	if (produced->err == -EIO && produced->base_offset == KBR_FORWARD_HELD)
+		produced->err = -EDQUOT;
 	return !r->bad;
 }
 

@@ -69,6 +69,8 @@ static int kbr_nl_group_get_offset(struct kbr_broker *broker, const struct nlatt
 		.leader_epoch = -1,
 		.metadata.at = "",
 		.expire_ms = -1,
+		.writer = true,
+		.reset = true,
 	};
 	if (to->offset < 0)
 		return kbr_nl_refuse(extack, offset, -EINVAL, "the offset must not be negative");

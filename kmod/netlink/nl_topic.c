@@ -30,6 +30,19 @@ static int kbr_nl_topic_fill_mishaps(struct sk_buff *skb, const struct kbr_topic
 	return 0;
 }
 
+/* Needs topics_sem. */
+static int kbr_nl_topic_fill_hold(struct sk_buff *skb, const struct kbr_topic_hold *hold)
+{
+	if ((hold->state && nla_put_u8(skb, KBROKER_A_TOPIC_HOLD_STATE, hold->state)) ||
+	    (hold->group && nla_put_string(skb, KBROKER_A_TOPIC_HOLD_GROUP, hold->group)))
+		return -EMSGSIZE;
+	if (!hold->overtaken)
+		return 0;
+	return nla_put_string(skb, KBROKER_A_TOPIC_OVERTAKEN_GROUP, hold->overtaken) ?:
+	       kbr_nl_put_u64(skb, KBROKER_A_TOPIC_OVERTAKEN_AGE_MS,
+			      kbr_clock_mono_ms() - hold->overtaken_ms);
+}
+
 /** kbr_nl_topic_fill() - attributes of a struct kbr_topic; sleeps for its broker's topics_sem */
 int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
 {
@@ -51,7 +64,8 @@ int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
 		return -EMSGSIZE;
 
 	down_read(&topic->broker->topics_sem);
-	err = kbr_nl_config_set_fill(skb, KBROKER_A_TOPIC_CONFIG, &topic->config_set);
+	err = kbr_nl_config_set_fill(skb, KBROKER_A_TOPIC_CONFIG, &topic->config_set) ?:
+	      kbr_nl_topic_fill_hold(skb, &topic->hold);
 	up_read(&topic->broker->topics_sem);
 	return err;
 }

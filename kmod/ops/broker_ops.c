@@ -35,6 +35,7 @@
 #include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "ops/own_files.h"
+#include "ops/retention.h"
 #include "ops/upkeep.h"
 #include "ops/write_drain.h"
 #include "share/queue.h"
@@ -125,7 +126,7 @@ static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 	INIT_WORK(&broker->drain, kbr_broker_drain_work);
 	INIT_DELAYED_WORK(&broker->upkeep, kbr_upkeep_work);
 	INIT_DELAYED_WORK(&broker->cleaner, kbr_cleaner_work);
-	INIT_WORK(&broker->held, kbr_upkeep_held_work);
+	INIT_WORK(&broker->held, kbr_retention_held_work);
 	INIT_WORK(&broker->losses, kbr_losses_work);
 	INIT_WORK(&broker->own_files, kbr_own_files_work);
 	INIT_WORK(&broker->checkpoint, kbr_upkeep_checkpoint_work);

@@ -23,7 +23,7 @@
 #include "control/op.h"
 #include "ops/delete_records.h"
 #include "ops/topic_ops.h"
-#include "ops/upkeep.h"
+#include "ops/retention.h"
 #include "remote/call.h"
 
 /* Timeout for connecting and sending a request to the other broker, ms */
@@ -146,7 +146,7 @@ static void kbr_delete_files(struct kbr_partition *part)
 	 */
 	if (kbr_partition_opened(part) &&
 	    (kbr_partition_serves(part) || kbr_log_awaits_replay(&part->log))) {
-		kbr_upkeep_retain(part, 0, 0, true);
+		kbr_retention_apply(part, 0, true);
 		/* The file system frees the space once the removal is synced, and the checkpoint may need it. */
 		kbr_dir_sync(broker->dir, part->log.name);
 		kbr_log_checkpoint(&part->log);

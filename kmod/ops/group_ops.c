@@ -336,7 +336,8 @@ static int kbr_group_share_here(struct kbr_task *task)
 	group = kbr_group_task_find(todo, set);
 	if (IS_ERR(group))
 		return PTR_ERR(group);
-	code = set ? kbr_share_group_alter(group, todo->offsets, todo->count, KBR_SHARE_QUEUE, &wait) :
+	code = set ? kbr_share_group_alter(group, todo->offsets, todo->count,
+					   KBR_SHARE_QUEUE | KBR_SHARE_WRITER, &wait) :
 		     kbr_share_group_forget(group, todo->offsets, todo->count, &wait);
 	if (!code && wait.group)
 		kbr_group_await(&wait, kbr_group_offsets_again, todo);

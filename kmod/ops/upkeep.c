@@ -26,86 +26,21 @@
 #include "devgroups/devgroup_outbox.h"
 #include "groups/group.h"
 #include "ops/losses.h"
+#include "ops/retention.h"
 #include "ops/scrub.h"
 #include "ops/upkeep.h"
 #include "share/drain.h"
-#include "share/positions.h"
 #include "txn/txn.h"
 
 /* The interval of upkeep while a partition is being repaired, ms */
 #define KBR_UPKEEP_MS_REPAIR	500
 /* Segment files that are unused for this long are closed. */
 #define KBR_UPKEEP_FILE_IDLE_MS	60000
-/* The positions of groups can move back, so they are used for this long only, ms */
-#define KBR_UPKEEP_POSITIONS_MS	500
 /* A disk with fewer free bytes counts as full for retention. */
 #define KBR_UPKEEP_FREE_MIN	(4u << 20)
-
-int kbr_upkeep_retain(struct kbr_partition *part, s64 finished, s64 now_ms, bool at_once)
-{
-	struct kbr_broker *broker = part->topic->broker;
-	/*
-	 * Remove only synced segments, because no later sync covers a removed one. If a crash brought it back torn, the
-	 * log would end there, before records that were synced since.
-	 */
-	s64 hw = min(kbr_partition_hw(part), kbr_log_synced(&part->log));
-	s64 start = kbr_log_start(&part->log), floor = kbr_log_floor(&part->log);
-	int removed, tries = 2;
-
-	do {
-		removed = at_once ? kbr_log_purge(&part->log, hw, now_ms) :
-				    kbr_log_release(&part->log, hw, finished, now_ms);
-	} while (removed == -ENOSPC && --tries && kbr_reserve_spend(broker));
-	/* Wake the fetch sessions, so that they report the new log start. */
-	if (kbr_log_start(&part->log) != start || kbr_log_floor(&part->log) != floor)
-		kbr_partition_wake(part);
-	if (removed > 0 || kbr_log_floor(&part->log) != floor)
-		atomic_set(&broker->checkpoints_due, 1);
-	if (removed < 0)
-		pr_warn_ratelimited("%s: %s-%u: retention failed (%d); trying again\n",
-				    broker->name, part->topic->name, part->index, removed);
-	return min(removed, 0);
-}
-
-/* Apply retention.ms to the records that the groups of @topic have finished, in the partitions that are led here. */
-static void kbr_upkeep_release_topic(struct kbr_topic *topic)
-{
-	struct kbr_broker *broker = topic->broker;
-	struct kbr_positions positions = {};
-	struct kbr_partition *part;
-	s64 until_ms = 0, finished;
-	unsigned int i;
-	int idx;
-
-	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
-		if (kbr_partition_state(part) != KBR_PARTITION_LEADER)
-			continue;
-		if (kbr_clock_mono_ms() >= until_ms) {
-			if (kbr_positions_ask(&positions, topic))
-				break;
-			until_ms = kbr_clock_mono_ms() + KBR_UPKEEP_POSITIONS_MS;
-		}
-		finished = kbr_positions_finished(&positions, part);
-		idx = srcu_read_lock(&broker->io);
-		if (!kbr_topic_gone(topic) && kbr_partition_opened(part) && kbr_partition_serves(part))
-			kbr_upkeep_retain(part, finished, READ_ONCE(broker->expiry_ms), false);
-		srcu_read_unlock(&broker->io, idx);
-		cond_resched();
-	}
-	kbr_positions_drop(&positions);
-}
-
-void kbr_upkeep_held_work(struct work_struct *work)
-{
-	struct kbr_broker *broker = container_of(work, struct kbr_broker, held);
-	struct kbr_topic *topic;
-
-	for (topic = kbr_topic_next(broker, NULL); topic; topic = kbr_topic_walk_next(broker, topic)) {
-		if (READ_ONCE(topic->config.log.hold) && !kbr_topic_gone(topic))
-			kbr_upkeep_release_topic(topic);
-		cond_resched();
-	}
-}
+/* The bounds of enum kbr_disk_space, in percent */
+#define KBR_UPKEEP_FREE_LOW	10
+#define KBR_UPKEEP_FREE_CRITICAL 3
 
 /* If tiering was switched off, delete the remote records. Followers learn that from the leader. */
 static void kbr_upkeep_tier(struct kbr_partition *part)
@@ -146,7 +81,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 	kbr_scrub_suspect(part);
 	kbr_upkeep_tier(part);
 	if (unlikely(kbr_log_awaits_replay(&part->log)))
-		kbr_upkeep_retain(part, 0, now_ms, true);
+		kbr_retention_apply(part, now_ms, true);
 	if (!kbr_partition_serves(part))
 		goto out;
 	if (unlikely(READ_ONCE(part->returned)))
@@ -159,7 +94,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 			kbr_log_request_sync(&part->log, 0);
 	}
 	if (retain)
-		kbr_upkeep_retain(part, 0, now_ms, full);
+		kbr_retention_apply(part, now_ms, full);
 	if (part->replicas) {
 		kbr_replica_check_room(part);
 		kbr_replica_check_followers(part, kbr_clock_mono_ms());
@@ -172,6 +107,8 @@ out:
 static bool kbr_upkeep_check_full(struct kbr_broker *broker)
 {
 	u64 total, avail;
+	bool sized = !kbr_dir_stat_space(broker->dir, &total, &avail) && total;
+	bool full = sized && avail < KBR_UPKEEP_FREE_MIN;
 
 	if (READ_ONCE(broker->lacked_space))
 		pr_warn_ratelimited("%s: rejecting writes: no space left on the disk\n",
@@ -179,32 +116,54 @@ static bool kbr_upkeep_check_full(struct kbr_broker *broker)
 	/* Only a refused append shows an exceeded quota, or a lack of inodes. */
 	if (READ_ONCE(broker->lacked_space) || READ_ONCE(broker->disk_full)) {
 		WRITE_ONCE(broker->lacked_space, false);
-		return true;
+		full = true;
 	}
-	return !kbr_dir_stat_space(broker->dir, &total, &avail) && total &&
-	       avail < KBR_UPKEEP_FREE_MIN;
+	/* Deleted topics must not make groups lose their records, or producers wait. */
+	if (sized && avail < div_u64(total, 100) * KBR_UPKEEP_FREE_LOW)
+		avail += kbr_trash_spare_bytes(broker);
+	if (full || (sized && avail < div_u64(total, 100) * KBR_UPKEEP_FREE_CRITICAL))
+		WRITE_ONCE(broker->disk_space, KBR_DISK_CRITICAL);
+	else if (sized && avail < div_u64(total, 100) * KBR_UPKEEP_FREE_LOW)
+		WRITE_ONCE(broker->disk_space, KBR_DISK_LOW);
+	else
+		WRITE_ONCE(broker->disk_space, KBR_DISK_AMPLE);
+	return full;
+}
+
+/* Return: true if kbr_broker.held has to check @topic. */
+static bool kbr_upkeep_topic(struct kbr_topic *topic, s64 now_ms, bool retain, bool full)
+{
+	u8 state = READ_ONCE(topic->hold.state);
+	struct kbr_partition *part;
+	bool due = state;
+	unsigned int i;
+
+	/* These states must end soon after their cause. */
+	retain |= state >= KBROKER_HOLD_STATE_UNKNOWN;
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
+		kbr_upkeep_partition(part, now_ms, retain, full);
+		kbr_losses_check(part);
+		due |= READ_ONCE(part->overdue);
+		cond_resched();
+	}
+	if (retain && due)
+		WRITE_ONCE(topic->hold.due, 1);
+	return retain && due;
 }
 
 static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool retain)
 {
 	bool full = kbr_upkeep_check_full(broker), was_full = READ_ONCE(broker->disk_full);
-	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	bool held = false;
-	unsigned int i;
 
-	/* On a full disk, retention runs in each round, and removes its files at once. */
-	retain |= full;
+	/* On a low disk, retention runs in each round. On a full one, it also unlinks at once. */
+	retain |= broker->disk_space != KBR_DISK_AMPLE;
 	broker->repairing = false;
 	broker->found_full = false;
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic)) {
-		for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
-			kbr_upkeep_partition(part, now_ms, retain, full);
-			kbr_losses_check(part);
-			cond_resched();
-		}
-		held |= READ_ONCE(topic->config.log.hold);
+		held |= kbr_upkeep_topic(topic, now_ms, retain, full);
 		if (READ_ONCE(broker->dead)) {
 			kbr_topic_put(topic);
 			break;
@@ -213,7 +172,7 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 	if (broker->found_full && !was_full)
 		kbr_replicas_hand_over_txns(broker);
 	WRITE_ONCE(broker->disk_full, broker->found_full);
-	if (retain && held)
+	if (held)
 		queue_work(broker->work_wq, &broker->held);
 }
 

@@ -472,8 +472,9 @@ static enum kbr_forward_verdict kbr_forward_judge(const struct kbr_forward_batch
 		return KBR_FORWARD_NOT_NOW;
 	case -ENOSPC:
 		return kbr_forward_lacks_room(batch) ? KBR_FORWARD_FINAL : KBR_FORWARD_NOT_NOW;
-	case -ENOLINK:
-		/* Too few replicas are in sync. Keep retrying if the batch may already be in the log. */
+	case -EDQUOT:	/* a group holds the topic */
+	case -ENOLINK:	/* too few replicas are in sync */
+		/* Keep retrying if the batch may already be in the log. */
 		return kbr_forward_may_be_stored(batch) ? KBR_FORWARD_NOT_NOW : KBR_FORWARD_FINAL;
 	case -ECANCELED:
 	case -EUNATCH:
@@ -566,7 +567,7 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 		kbr_forward_unnumber_locked(batch);
 		if (kbr_forward_may_be_stored(batch))
 			err = -ETIMEDOUT;
-		kbr_forward_end_locked(fw, batch, err, dead);
+		kbr_forward_end_locked(fw, batch, err == -EDQUOT ? -ENOSPC : err, dead);
 		break;
 	}
 }

@@ -46,6 +46,8 @@
 #define KBR_FORWARD_ORIGIN	(-3)
 /* Kafka has one error for all disk faults. With this base offset, it means a full disk. */
 #define KBR_FORWARD_FULL	(-2)
+/* With this one, a group holds the topic on a low disk, so that no other leader will follow. */
+#define KBR_FORWARD_HELD	(-3)
 
 struct kbr_broker;
 struct kbr_forward_batch;

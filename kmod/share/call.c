@@ -6,6 +6,7 @@
 #include "control/hooks.h"
 #include "groups/group_offsets.h"
 #include "remote/call.h"
+#include "share/holds.h"
 #include "share/positions.h"
 #include "share/queue.h"
 
@@ -40,6 +41,7 @@ static int (* const kbr_share_ops[KBR_SHARE_OPS])(struct kbr_share_served *call)
 	[KBR_SHARE_OP_OPEN ... KBR_SHARE_OP_WAKE] = kbr_share_serve_guest,
 	[KBR_SHARE_OP_LOOK] = kbr_share_serve_look,
 	[KBR_SHARE_OP_POSITIONS] = kbr_share_serve_positions,
+	[KBR_SHARE_OP_HOLDS] = kbr_share_serve_holds,
 };
 
 static s8 kbr_share_error_index(int err)
@@ -67,7 +69,7 @@ static int kbr_share_serve_one(struct kbr_share_served *call, const struct kbr_s
 	if (call->answer->len > KBR_SHARE_ANSWERS_BYTES &&
 	    (call->op == KBR_SHARE_OP_TAKE || call->op == KBR_SHARE_OP_CLAIM || call->op == KBR_SHARE_OP_POSITIONS))
 		return -EAGAIN;
-	if (call->op >= KBR_SHARE_OP_ORPHAN)
+	if (call->op == KBR_SHARE_OP_ORPHAN || call->op == KBR_SHARE_OP_RESCUED)
 		return kbr_hooks.serve_loss(call);
 	return kbr_share_ops[call->op](call);
 }
@@ -316,7 +318,9 @@ static void kbr_share_line_create(struct kbr_broker *broker, unsigned long index
 
 int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_call *call)
 {
-	unsigned long index = 2ul * peer + (call->op <= KBR_SHARE_OP_WRITE || call->op == KBR_SHARE_OP_POSITIONS);
+	unsigned long index = 2ul * peer + (call->op <= KBR_SHARE_OP_WRITE ||
+					    call->op == KBR_SHARE_OP_POSITIONS ||
+					    call->op == KBR_SHARE_OP_HOLDS);
 	struct kbr_shares *shares = broker->shares;
 	struct kbr_share_line *line;
 	int err = -ENODEV;

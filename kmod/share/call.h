@@ -41,6 +41,8 @@ enum kbr_share_op {
 	/* Calls after a loss of records (ops/losses.c) */
 	KBR_SHARE_OP_ORPHAN = 12,
 	KBR_SHARE_OP_RESCUED = 13,
+	/* A call from a partition leader to every broker, from cluster level 11 on (holds.c) */
+	KBR_SHARE_OP_HOLDS = 14,
 	KBR_SHARE_OPS
 };
 

@@ -299,11 +299,10 @@ int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group)
 }
 
 int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group,
-		    const struct kbr_handle *opener, bool admin)
+		    const struct kbr_handle *opener, u8 flags)
 {
 	struct kbr_share_who who = { .node = READ_ONCE(topic->broker->id), .pid = opener->pid };
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
-	u8 flags = admin ? KBR_SHARE_MAY_CREATE : 0;
 	struct kbr_queue *queue;
 	u64 ticket;
 	int err;

@@ -83,12 +83,12 @@ int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group);
 /**
  * kbr_worker_open() - make a worker with the caller's credentials; @worker is zeroed
  * @opener: names the worker's process
- * @admin: the process may create topics
+ * @flags: the bits of KBR_SHARE_OPENERS that apply to the caller
  *
  * Return: 0; -ERESTARTSYS; -ENODEV; the errors of J2.
  */
 int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group,
-		    const struct kbr_handle *opener, bool admin);
+		    const struct kbr_handle *opener, u8 flags);
 /**
  * kbr_worker_succeed() - give the new @worker the jobs and settings that @old had before a restart
  * @begun: the first unread job was read in part

@@ -53,6 +53,8 @@ struct kbr_cleaner;
 /* The fixed-point value of 1.0 in configs that are ratios */
 #define KBR_RATIO_UNIT	1000000000
 
+#define KBR_RETENTION_UNSET	(-2)
+
 /**
  * struct kbr_log_config - the topic configs that storage obeys (Kafka's names)
  * @segment_bytes: segment.bytes
@@ -61,6 +63,8 @@ struct kbr_cleaner;
  * @segment_ms: segment.ms
  * @segment_jitter_ms: segment.jitter.ms
  * @retention_ms: retention.ms, -1 unlimited
+ * @chosen_ms: the same if somebody has set it, or else KBR_RETENTION_UNSET. Unlike a flag, this
+ *	cannot be mistaken for another value's while the configs change
  * @retention_bytes: retention.bytes, -1 unlimited
  * @local_retention_ms: local.retention.ms, -1 unlimited, -2 as @retention_ms
  * @local_retention_bytes: local.retention.bytes, -1 unlimited, -2 as @retention_bytes
@@ -76,7 +80,7 @@ struct kbr_cleaner;
  * @append_time: message.timestamp.type=LogAppendTime
  * @compact: cleanup.policy contains compact (null keys are refused)
  * @retain: cleanup.policy contains delete
- * @hold: retention.hold.groups is not empty, see kbr_log_release()
+ * @hold: retention.hold.groups is not empty
  * @tiered: remote.storage.enable
  * @copy_disabled: remote.log.copy.disable
  * @privileged: the metadata log: it may use the space that the file system keeps for root, and never
@@ -89,6 +93,7 @@ struct kbr_log_config {
 	s64 segment_ms;
 	s64 segment_jitter_ms;
 	s64 retention_ms;
+	s64 chosen_ms;
 	s64 retention_bytes;
 	s64 local_retention_ms;
 	s64 local_retention_bytes;
@@ -931,14 +936,27 @@ int kbr_log_set_start(struct kbr_log *log, s64 offset);
  * Return: segments removed, or a negative errno.
  */
 int kbr_log_retain(struct kbr_log *log, s64 hw, s64 now_ms);
+
 /**
- * kbr_log_release() - like kbr_log_retain(), but all groups have finished the records below @finished
- *
- * With kbr_log_config.hold, retention.ms applies only to these records. The others also wait for retention.hold.max.ms.
+ * struct kbr_log_holds - the records that groups still need; S64_MAX is the offset of no hold
+ * @limited: records from this offset on expire only after retention.hold.max.ms, too
+ * @unlimited: records from this offset on do not expire, unless somebody has set retention.ms
+ * @overdue: out: the end of the first records that only these holds keep; 0 if there are none
  */
-int kbr_log_release(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms);
-/** kbr_log_purge() - like kbr_log_retain(), but waits for a running call, and unlinks removed files at once */
-int kbr_log_purge(struct kbr_log *log, s64 hw, s64 now_ms);
+struct kbr_log_holds {
+	s64 limited;
+	s64 unlimited;
+	s64 overdue;
+};
+
+#define KBR_LOG_NO_HOLDS	((struct kbr_log_holds) { S64_MAX, S64_MAX })
+
+/**
+ * kbr_log_release() - like kbr_log_retain(), but with the @holds of groups
+ * @at_once: unlink the removed files at once
+ */
+int kbr_log_release(struct kbr_log *log, s64 hw, struct kbr_log_holds *holds, s64 now_ms,
+		    bool at_once);
 
 /**
  * kbr_log_limit_checkpoint() - cap the checkpointed recovery point at @offset; S64_MAX lifts the cap

@@ -228,16 +228,27 @@ static bool kbr_log_is_aged(struct kbr_log *log, const struct kbr_segment_list *
 	return false;
 }
 
-/* Has segment @i of @list expired? @finished: no group needs its records any more. */
-static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list,
-			       unsigned int i, s64 now_ms, bool finished)
+/* The offset from which @holds keep records at any age, if the topic has @retention_ms */
+static s64 kbr_log_unlimited(const struct kbr_log *log, const struct kbr_log_holds *holds,
+			     s64 retention_ms)
 {
-	bool held = !finished && READ_ONCE(log->config->hold);
-	s64 hold_ms = held ? READ_ONCE(log->config->hold_ms) : 0;
+	return retention_ms == READ_ONCE(log->config->chosen_ms) ? S64_MAX : holds->unlimited;
+}
+
+/* Has segment @i of @list, which ends at @next, expired in spite of @holds? */
+static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list,
+			       unsigned int i, s64 next, struct kbr_log_holds *holds, s64 now_ms)
+{
+	s64 hold_ms = next > holds->limited ? READ_ONCE(log->config->hold_ms) : 0;
 	s64 retention_ms = READ_ONCE(log->config->retention_ms);
 
-	return retention_ms >= 0 && hold_ms >= 0 &&
-	       kbr_log_is_aged(log, list, i, now_ms, max(retention_ms, hold_ms));
+	if (retention_ms < 0 || !kbr_log_is_aged(log, list, i, now_ms, retention_ms))
+		return false;
+	if (next <= kbr_log_unlimited(log, holds, retention_ms) && hold_ms >= 0 &&
+	    (hold_ms <= retention_ms || kbr_log_is_aged(log, list, i, now_ms, hold_ms)))
+		return true;
+	holds->overdue = holds->overdue ?: next;
+	return false;
 }
 
 /* May local retention remove segment @i of @list, which ends at @next? @total is the log's size. */
@@ -276,23 +287,25 @@ static s64 kbr_log_aged_end(struct kbr_log *log, const struct kbroker_tier_age *
 }
 
 /* Apply retention.ms to the remote records. The service removes them once the floor has passed. */
-static void kbr_log_expire_remote_locked(struct kbr_log *log, s64 finished, s64 now_ms)
+static void kbr_log_expire_remote_locked(struct kbr_log *log, struct kbr_log_holds *holds,
+					 s64 now_ms)
 {
 	s64 retention_ms = READ_ONCE(log->config->retention_ms);
-	s64 hold_ms = READ_ONCE(log->config->hold_ms), end;
+	s64 hold_ms = READ_ONCE(log->config->hold_ms), expired, end;
 	const struct kbr_log_remote *remote = log->tier.remote;
 
 	if (!remote || !kbr_log_tier_is_current(log) || !READ_ONCE(log->config->retain) ||
 	    retention_ms < 0)
 		return;
-	end = kbr_log_aged_end(log, &remote->expired, now_ms, retention_ms);
-	if (READ_ONCE(log->config->hold)) {
-		end = min(end, finished ?: -1);
-		if (hold_ms >= 0)
-			end = max(end, kbr_log_aged_end(log, &remote->overdue, now_ms,
-							max(retention_ms, hold_ms)));
-	}
-	kbr_log_raise_floor_locked(log, min(end, log->start));
+	expired = min(kbr_log_aged_end(log, &remote->expired, now_ms, retention_ms), log->start);
+	end = min(expired, holds->limited);
+	if (hold_ms >= 0 && end < expired)
+		end = max(end, kbr_log_aged_end(log, &remote->overdue, now_ms,
+						max(retention_ms, hold_ms)));
+	end = min3(end, expired, kbr_log_unlimited(log, holds, retention_ms));
+	if (max(end, log->tier.floor) < expired)
+		holds->overdue = expired;
+	kbr_log_raise_floor_locked(log, end ?: -1);
 }
 
 /*
@@ -314,7 +327,8 @@ static bool kbr_log_unlisted_expired(struct kbr_log *log, const struct kbr_segme
  * Returns the number of segments at the log's start that are due for deletion. The floor passes
  * those that have expired, and stays below those that only move to remote storage.
  */
-static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
+static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw,
+					     struct kbr_log_holds *holds, s64 now_ms)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(log);
 	s64 retention_bytes = READ_ONCE(log->config->retention_bytes);
@@ -336,7 +350,7 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 			if (!due && (!log->tier.active ||
 				     kbr_log_unlisted_expired(log, list, i, now_ms) ||
 				     max(log->tier.floor, 0LL) >= max(seg->base, log->start)))
-				due = kbr_log_is_expired(log, list, i, now_ms, next <= finished);
+				due = kbr_log_is_expired(log, list, i, next, holds, now_ms);
 			if (due)
 				kbr_log_raise_floor_locked(log, next);
 		}
@@ -348,7 +362,8 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 }
 
 /* Count the segments to delete. Rolls the log if all are due, or if the active segment is too old. */
-static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms, s64 *first)
+static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, struct kbr_log_holds *holds,
+			       s64 now_ms, s64 *first)
 {
 	s64 segment_ms = kbr_log_segment_ms(log->config);
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -368,8 +383,8 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 no
 	 */
 	if (now_ms - seg->created_ms > segment_ms - min_t(s64, seg->jitter_ms, segment_ms))
 		kbr_log_roll_locked(log);
-	kbr_log_expire_remote_locked(log, finished, now_ms);
-	due = kbr_log_count_due_locked(log, min(hw, log->end), finished, now_ms);
+	kbr_log_expire_remote_locked(log, holds, now_ms);
+	due = kbr_log_count_due_locked(log, min(hw, log->end), holds, now_ms);
 	if (due == kbr_log_list_locked(log)->count) {
 		err = kbr_log_roll_locked(log);
 		if (err)
@@ -380,14 +395,15 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 no
 }
 
 /* A failed log loses segments only to make room for its replay, and none that this writes to. */
-static int kbr_log_plan_failed_locked(struct kbr_log *log, s64 hw, s64 now_ms, s64 *first)
+static int kbr_log_plan_failed_locked(struct kbr_log *log, s64 hw, struct kbr_log_holds *holds,
+				      s64 now_ms, s64 *first)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(log);
 	unsigned int due;
 
 	if (!kbr_log_awaits_replay(log))
 		return 0;
-	due = kbr_log_count_due_locked(log, min(hw, log->journal->fixed), 0, now_ms);
+	due = kbr_log_count_due_locked(log, min(hw, log->journal->fixed), holds, now_ms);
 	due = min(due, list->count - 1);
 	*first = list->seg[due]->base;
 	return due;
@@ -440,14 +456,14 @@ static void kbr_log_restore_metadata(struct kbr_log *log, s64 first)
 	kfree(path);
 }
 
-static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
+static int kbr_log_remove_due(struct kbr_log *log, s64 hw, struct kbr_log_holds *holds, s64 now_ms)
 {
 	s64 first;
 	int ret;
 
 	mutex_lock(&log->lock);
-	ret = READ_ONCE(log->stopped) ? kbr_log_plan_failed_locked(log, hw, now_ms, &first) :
-					kbr_log_plan_locked(log, hw, finished, now_ms, &first);
+	ret = READ_ONCE(log->stopped) ? kbr_log_plan_failed_locked(log, hw, holds, now_ms, &first) :
+					kbr_log_plan_locked(log, hw, holds, now_ms, &first);
 	mutex_unlock(&log->lock);
 	if (ret <= 0)
 		return ret;
@@ -474,41 +490,31 @@ static bool kbr_log_begin_retaining(struct kbr_log *log)
 	return begun;
 }
 
-/* @reap_ms: Removed segments whose delete delay has passed at @reap_ms are unlinked. */
-static int kbr_log_retain_begun(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms, s64 reap_ms)
+int kbr_log_release(struct kbr_log *log, s64 hw, struct kbr_log_holds *holds, s64 now_ms,
+		    bool at_once)
 {
-	struct kbr_cleaner *cleaner = kbr_clean_lock(log);
+	struct kbr_cleaner *cleaner;
 	int removed, err;
 
-	removed = kbr_clean_settle(log) ?: kbr_log_remove_due(log, hw, finished, now_ms);
-	err = kbr_log_reap(log, reap_ms);
+	while (!kbr_log_begin_retaining(log))
+		wait_var_event(&log->retaining, !READ_ONCE(log->retaining));
+	cleaner = kbr_clean_lock(log);
+	removed = kbr_clean_settle(log) ?: kbr_log_remove_due(log, hw, holds, now_ms);
+	/* S64_MAX makes every delete delay count as passed. */
+	err = kbr_log_reap(log, at_once ? S64_MAX : now_ms);
 	kbr_clean_unlock(cleaner);
 
 	mutex_lock(&log->lock);
 	WRITE_ONCE(log->retaining, false);
 	mutex_unlock(&log->lock);
-	smp_mb();	/* pairs with the one in prepare_to_wait() of kbr_log_purge() */
+	smp_mb();	/* pairs with the one in prepare_to_wait() above */
 	wake_up_var(&log->retaining);
 	return removed < 0 ? removed : err ?: removed;
 }
 
-int kbr_log_release(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
-{
-	if (!kbr_log_begin_retaining(log))
-		return 0;
-	return kbr_log_retain_begun(log, hw, finished, now_ms, now_ms);
-}
-
 int kbr_log_retain(struct kbr_log *log, s64 hw, s64 now_ms)
 {
-	return kbr_log_release(log, hw, 0, now_ms);
-}
-
-int kbr_log_purge(struct kbr_log *log, s64 hw, s64 now_ms)
-{
-	while (!kbr_log_begin_retaining(log))
-		wait_var_event(&log->retaining, !READ_ONCE(log->retaining));
-	return kbr_log_retain_begun(log, hw, 0, now_ms, S64_MAX);
+	return kbr_log_release(log, hw, &KBR_LOG_NO_HOLDS, now_ms, false);
 }
 
 int kbr_log_begin_at_locked(struct kbr_log *log, s64 offset)

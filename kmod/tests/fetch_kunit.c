@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "broker/partition_life.h"
 #include "codec/kafka_error.h"
-#include "ops/upkeep.h"
+#include "ops/retention.h"
 #include "server/fetch_session.h"
 #include "tests/lib/server_test.h"
 
@@ -906,7 +906,10 @@ static void kbr_fetch_test_session_news(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_partition_sync(ft.part[2], 1, 0), 0);
 	kbr_fetch_test_idle(&ft, &want, 1);
 	want.wait_ms = 0;
-	KUNIT_ASSERT_EQ(test, kbr_upkeep_retain(ft.part[2], 0, kbr_clock_now_ms() + 365LL * 86400 * 1000, true), 0);
+	ft.part[2]->topic->config.log.chosen_ms = ft.part[2]->topic->config.log.retention_ms;
+	KUNIT_ASSERT_EQ(test, kbr_retention_apply(ft.part[2],
+						  kbr_clock_now_ms() + 365LL * 86400 * 1000, true),
+			0);
 	kbr_fetch_test_first(kbr_fetch_test_next(&ft, &want, -1, 0), 1, &got);
 	KUNIT_EXPECT_EQ(test, got.index, 2);
 	KUNIT_EXPECT_EQ(test, got.start, 1);

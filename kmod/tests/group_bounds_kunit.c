@@ -81,7 +81,7 @@ struct kbr_gb_watch {
 	size_t most;
 };
 
-static bool kbr_gb_may_read(void *ctx, const struct kbr_topic *topic)
+static bool kbr_gb_may_use(void *ctx, const struct kbr_topic *topic, unsigned int what)
 {
 	struct kbr_gb_watch *watch = ctx;
 
@@ -101,7 +101,7 @@ static void kbr_gb_test_matches(struct kunit *test)
 	struct kbr_gb_watch watch = { .group = gt->group };
 	struct kbr_consumer_beat stranger = {
 		.member_id = kbr_gt_str("stranger"), .epoch = 1, .instance_id.len = -1, .regex.len = -1,
-		.may_read = kbr_gb_may_read, .ctx = &watch,
+		.may_use = kbr_gb_may_use, .ctx = &watch,
 	};
 	char name[KBR_TOPIC_NAME_MAX + 1] = {};
 	struct kbr_group_wait wait = {};

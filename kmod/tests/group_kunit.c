@@ -6,6 +6,7 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
+#include "broker/partition_life.h"
 #include "tests/lib/group_test.h"
 
 /* Empty, first join, delay, all rejoined, the leader's sync, leave: each state after the other. */
@@ -219,6 +220,57 @@ static void kbr_group_restart_test(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+static void kbr_group_set_retention(struct kunit *test, struct kbr_group_test *gt)
+{
+	int err = kbr_config_set_put(&gt->tb->configs, "offsets.retention.minutes", "10080");
+
+	KUNIT_ASSERT_EQ(test, err, 0);
+	kbr_gt_restart(gt, false);
+}
+
+/* Run a check for expired offsets after @days, and load what it has left. */
+static void kbr_group_check_after(struct kbr_group_test *gt, s64 days)
+{
+	kbr_gt_pass(gt, days * 86400000);
+	kbr_groups_upkeep(gt->broker, gt->now);
+	kbr_gt_restart(gt, false);
+}
+
+/* By default an offset lasts as long as its record. If memory is short, the oldest go first. */
+static void kbr_group_lasting_test(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_topic *topic = kbr_topic_lookup(gt->broker, "t");
+	struct kbr_groups *groups;
+	s64 half;
+	s32 i;
+
+	KUNIT_EXPECT_EQ(test, kbr_test_produce(kbr_topic_partition(topic, 0), "a", KBR_ACKS_ALL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_delete_records(kbr_topic_partition(topic, 0), 1), 0);
+	kbr_topic_put(topic);
+	for (i = 0; i < 2; i++)
+		KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "t", i, 0), 0);
+	kbr_group_check_after(gt, 6);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 0LL);
+	kbr_group_check_after(gt, 100);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), -1LL);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), 0LL);
+
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "t", 2, 0), 0);
+	groups = gt->broker->groups;
+	half = gt->broker->config.group_memory_max / 2;
+	atomic64_add(half, &groups->bytes);
+	for (i = 0; i < 2; i++) {
+		kbr_gt_pass(gt, 10 * 86400000LL);
+		kbr_groups_upkeep(gt->broker, gt->now);
+	}
+	atomic64_sub(half, &groups->bytes);
+	kbr_gt_restart(gt, false);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), -1LL);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 2), 0LL);
+	kbr_gt_end(gt);
+}
+
 /* Offsets end: with their topic, with their group, and after the retention. */
 static void kbr_group_expiry_test(struct kunit *test)
 {
@@ -226,6 +278,7 @@ static void kbr_group_expiry_test(struct kunit *test)
 	struct kbr_str name = kbr_gt_str("g");
 	s16 code;
 
+	kbr_group_set_retention(test, gt);
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 10), 0);
 	kbr_gt_pass(gt, 10080 * 60 * 1000LL - 1);
 	kbr_groups_upkeep(gt->broker, gt->now);
@@ -296,6 +349,7 @@ static void kbr_group_unsubscribed_test(struct kunit *test)
 	struct kbr_gt_member a = { .gt = gt, .reads = "t" };
 
 	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "u", 1, NULL, NULL), 0);
+	kbr_group_set_retention(test, gt);
 	kbr_gt_stable(test, &a);
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit_some(gt, &a, "t", 2, 10), 0);
 	kbr_group_pass_retention(gt);
@@ -338,6 +392,7 @@ static struct kunit_case kbr_group_cases[] = {
 	KUNIT_CASE(kbr_group_fenced_test),
 	KUNIT_CASE(kbr_group_restart_test),
 	KUNIT_CASE(kbr_group_expiry_test),
+	KUNIT_CASE(kbr_group_lasting_test),
 	KUNIT_CASE(kbr_group_unsynced_test),
 	KUNIT_CASE(kbr_group_unsubscribed_test),
 	KUNIT_CASE(kbr_group_simple_test),

@@ -65,9 +65,10 @@ static struct fix *kbr_floor_fill(struct kunit *test)
 static void kbr_floor_retain(struct kunit *test, s64 finished, s64 ms)
 {
 	struct kbr_log *log = &((struct fix *)test->priv)->log;
+	struct kbr_log_holds holds = { log->config->hold ? finished : S64_MAX, S64_MAX };
 
 	ms += KBR_FLOOR_MS;
-	KUNIT_ASSERT_GE(test, kbr_log_release(log, kbr_log_end(log), finished, ms), 0);
+	KUNIT_ASSERT_GE(test, kbr_log_release(log, kbr_log_end(log), &holds, ms, false), 0);
 }
 
 /* Leave the first three segments to the store, and switch local retention off again. */

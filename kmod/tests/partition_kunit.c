@@ -15,7 +15,7 @@
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
-#include "ops/upkeep.h"
+#include "ops/retention.h"
 
 struct kbr_part_test {
 	struct kbr_test_broker *tb;
@@ -301,13 +301,14 @@ static void kbr_partition_test_async_retention(struct kunit *test)
 	struct kbr_part_test pt;
 
 	kbr_part_test_begin(test, &pt, "flush.policy", "async");
+	pt.part->topic->config.log.chosen_ms = pt.part->topic->config.log.retention_ms;
 	kbr_ram_hold_syncs(pt.tb->dir, true);
 	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "old", KBR_ACKS_ALL), 0);
-	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, 0, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_retention_apply(pt.part, later, false), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 0);
 	kbr_ram_hold_syncs(pt.tb->dir, false);
 	KUNIT_EXPECT_EQ(test, kbr_partition_sync(pt.part, 1, 0), 0);
-	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, 0, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_retention_apply(pt.part, later, false), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 1);
 	kbr_part_test_end(&pt);
 }

@@ -16,7 +16,7 @@
 #include "broker/tier_file.h"
 #include "control/config_set.h"
 #include "ops/undelete.h"
-#include "ops/upkeep.h"
+#include "ops/retention.h"
 #include "tests/lib/broker_test.h"
 
 #define KBR_TT_RECORDS	40
@@ -152,7 +152,7 @@ static void kbr_tt_retain(struct kbr_tt *tt, struct kbr_partition *part)
 {
 	struct kbr_broker *broker = tt->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
-	int err = kbr_upkeep_retain(part, 0, kbr_clock_now_ms(), true);
+	int err = kbr_retention_apply(part, kbr_clock_now_ms(), true);
 
 	srcu_read_unlock(&broker->io, idx);
 	KUNIT_ASSERT_EQ(tt->test, err, 0);

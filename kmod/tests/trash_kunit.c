@@ -794,7 +794,7 @@ static void kbr_trash_test_rest_full(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), i == RESERVE ? 19 * size : 0);
 		if (i == WAITS) {
 			KUNIT_ASSERT_EQ(test, kbr_partition_delete_records(part, 15), 0);
-			kbr_log_purge(&part->log, 20, 0);
+			kbr_log_release(&part->log, 20, &KBR_LOG_NO_HOLDS, 0, true);
 			KUNIT_EXPECT_EQ(test, kbr_log_dir_bytes(tb->dir, "t-0"), 25 * size);
 		}
 		kbr_topic_put(part->topic);

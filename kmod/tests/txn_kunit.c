@@ -620,7 +620,8 @@ static void txn_test_damage(struct kunit *test)
 	txn_fill(test, 680);
 	/* The oldest transaction that is left began in a segment that retention removes. */
 	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&t->fix->log, txn_base(t, 1)), 0);
-	KUNIT_ASSERT_EQ(test, kbr_log_purge(&t->fix->log, t->end, 1000000), 1);
+	KUNIT_ASSERT_EQ(test,
+			kbr_log_release(&t->fix->log, t->end, &KBR_LOG_NO_HOLDS, 1000000, true), 1);
 	KUNIT_ASSERT_EQ(test, txn_base(t, 3), txn_base(t, 0));
 	for (n = 0; n < 3 * TIMES * TXN_HARMS; n++) {
 		base = txn_base(t, n);

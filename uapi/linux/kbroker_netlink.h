@@ -579,6 +579,26 @@ enum kbroker_remote_state {
 	KBROKER_REMOTE_STATE_CONFLICT,
 };
 
+/**
+ * enum kbroker_hold_state - why a topic without a retention time keeps records
+ *   that are older than the default
+ * @KBROKER_HOLD_STATE_NONE: it keeps none
+ * @KBROKER_HOLD_STATE_LIMITED: a group holds them until retention.hold.max.ms
+ *   has passed, or the disk runs low
+ * @KBROKER_HOLD_STATE_UNLIMITED: a group holds them until it has finished them
+ * @KBROKER_HOLD_STATE_UNKNOWN: a coordinator does not answer, so any group
+ *   might need them
+ * @KBROKER_HOLD_STATE_REFUSING: like unlimited, and the topic refuses writes,
+ *   because a replica's disk is low
+ */
+enum kbroker_hold_state {
+	KBROKER_HOLD_STATE_NONE,
+	KBROKER_HOLD_STATE_LIMITED,
+	KBROKER_HOLD_STATE_UNLIMITED,
+	KBROKER_HOLD_STATE_UNKNOWN,
+	KBROKER_HOLD_STATE_REFUSING,
+};
+
 enum {
 	KBROKER_A_CONFIG_NAME = 1,
 	KBROKER_A_CONFIG_VALUE,
@@ -693,6 +713,10 @@ enum {
 	KBROKER_A_TOPIC_EXPIRED_RECORDS,
 	KBROKER_A_TOPIC_EXPIRED_AGE_MS,
 	KBROKER_A_TOPIC_EXPIRED_OLDEST_MS,
+	KBROKER_A_TOPIC_HOLD_STATE,
+	KBROKER_A_TOPIC_HOLD_GROUP,
+	KBROKER_A_TOPIC_OVERTAKEN_GROUP,
+	KBROKER_A_TOPIC_OVERTAKEN_AGE_MS,
 
 	__KBROKER_A_TOPIC_MAX,
 	KBROKER_A_TOPIC_MAX = (__KBROKER_A_TOPIC_MAX - 1)

@@ -841,6 +841,26 @@ definitions:
       -
         name: conflict
         doc: two topics use the same records in the store, so neither may change them
+  -
+    type: enum
+    name: hold-state
+    doc: why a topic without a retention time keeps records that are older than the default
+    entries:
+      -
+        name: none
+        doc: it keeps none
+      -
+        name: limited
+        doc: a group holds them until retention.hold.max.ms has passed, or the disk runs low
+      -
+        name: unlimited
+        doc: a group holds them until it has finished them
+      -
+        name: unknown
+        doc: a coordinator does not answer, so any group might need them
+      -
+        name: refusing
+        doc: like unlimited, and the topic refuses writes, because a replica's disk is low
 
 attribute-sets:
   -
@@ -1344,6 +1364,28 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: Never sent.
+      -
+        name: hold-state
+        type: u8
+        enum: hold-state
+        doc: |
+          The highest state of the partitions that this broker leads; absent if that
+          is none.
+      -
+        name: hold-group
+        type: string
+        doc: The group that causes that state; absent if it is not known.
+      -
+        name: overtaken-group
+        type: string
+        doc: |
+          The last group whose limited hold has ended on this broker, so that retention
+          deleted its unread records; absent if there was none since the broker started.
+      -
+        name: overtaken-age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Milliseconds since that deletion.
   -
     name: topic-record
     subset-of: topic
@@ -4431,6 +4473,10 @@ operations:
             - state
             - config
             - handles
+            - hold-state
+            - hold-group
+            - overtaken-group
+            - overtaken-age-ms
             - pipe-error
             - pipe-error-age-ms
       dump:

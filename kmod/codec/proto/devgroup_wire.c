@@ -10,7 +10,7 @@
 
 void kbr_devgroup_put_head(struct kbr_wire_writer *w, const struct kbr_devgroup_message *message)
 {
-	kbr_put_s8(w, message->kind);
+	kbr_put_s8(w, message->kind | (message->writer ? KBR_DEVGROUP_WRITER : 0));
 	kbr_put_str(w, &message->group);
 	kbr_put_str(w, &message->topic);
 	kbr_put_uuid(w, message->topic_id);
@@ -38,6 +38,8 @@ void kbr_devgroup_put_item(struct kbr_wire_writer *w, const struct kbr_devgroup_
 void kbr_devgroup_get_head(struct kbr_wire_reader *r, struct kbr_devgroup_message *message)
 {
 	message->kind = kbr_get_s8(r);
+	message->writer = message->kind & KBR_DEVGROUP_WRITER;
+	message->kind &= ~KBR_DEVGROUP_WRITER;
 	message->group = kbr_get_string(r);
 	message->topic = kbr_get_string(r);
 	kbr_get_uuid(r, message->topic_id);

@@ -43,6 +43,9 @@
 
 enum kbr_devgroup_kind { KBR_DEVGROUP_STATE, KBR_DEVGROUP_GRANT, KBR_DEVGROUP_ASK, KBR_DEVGROUP_KINDS };
 
+/* Added to the kind of a STATE from cluster level 11 on: a member may also write to the topic */
+#define KBR_DEVGROUP_WRITER	0x40
+
 /* Flags of a partition */
 #define KBR_DEVGROUP_WANTED	0x1	/* GRANT: the coordinator revokes the partition */
 #define KBR_DEVGROUP_LET_GO	0x2	/* STATE: the node has released the partition */
@@ -72,6 +75,7 @@ struct kbr_devgroup_item {
 /**
  * struct kbr_devgroup_message - the head of a message
  * @kind: enum kbr_devgroup_kind
+ * @writer: KBR_DEVGROUP_WRITER
  * @group: group name; after decoding it points into the reader's buffer, as @topic does
  * @topic: topic name
  * @topic_id: its UUID
@@ -83,6 +87,7 @@ struct kbr_devgroup_item {
  */
 struct kbr_devgroup_message {
 	u8 kind;
+	bool writer;
 	struct kbr_str group;
 	struct kbr_str topic;
 	u8 topic_id[16];

@@ -49,7 +49,7 @@ s16 kbr_share_group_open_locked(struct kbr_group *group, u8 flags)
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	group->kind = KBR_GROUP_SHARE;
 	group->share->self.dead = false;
-	group->share->self.value.flags = flags;
+	group->share->self.value.flags = flags & KBR_SHARE_QUEUE;
 	kbr_share_entry_mark(group, &group->share->self);
 	kbr_group_set_state_locked(group, KBR_GROUP_EMPTY);
 	return 0;
@@ -305,6 +305,9 @@ static s16 kbr_share_group_change_one(struct kbr_group *group, struct kbr_group_
 	}
 	if (offset->offset < -1)
 		return KBR_KAFKA_INVALID_REQUEST;
+	/* A reset gives the group of a mere reader no stronger hold. */
+	if (kbr_share_entry_find(group, id, 0))
+		flags &= ~KBR_SHARE_WRITER;
 	return kbr_share_group_add_locked(group, id, partitions, flags) ?:
 	       kbr_share_group_start_at(group, id, offset->partition, offset->offset);
 }

@@ -3,6 +3,7 @@
  * The heartbeats of share consumers. Members share partitions, so none has to give one up before
  * another gets it: each heartbeat takes its member straight to the group's epoch.
  */
+#include "broker/mode.h"
 #include "groups/group_config.h"
 #include "groups/group_memory.h"
 #include "groups/group_topics.h"
@@ -47,18 +48,24 @@ static s16 kbr_share_member_enter(struct kbr_group *group, const struct kbr_cons
 }
 
 /* Create partition states for @member's existing topics. After an error, the next heartbeat retries. */
-static s16 kbr_share_member_add_topics(struct kbr_group *group, struct kbr_share_member *member)
+static s16 kbr_share_member_add_topics(struct kbr_group *group, struct kbr_share_member *member,
+				       const struct kbr_consumer_beat *beat)
 {
 	int topics = atomic_read(&group->groups->topics);
 	const struct kbr_str *name = member->names->at;
 	struct kbr_topic *topic;
 	s16 code = 0;
+	bool writer;
 
 	for (; name < member->names->at + member->names->count && !code; name++) {
 		topic = kbr_topic_unless_condemned(kbr_topic_lookup(group->groups->broker, name->at));
 		/* Compare the full name: with an embedded NUL, it would bypass the ACLs of the topic found. */
-		if (topic && kbr_str_equal(name, topic->name))
-			code = kbr_share_group_add_locked(group, topic->id, kbr_topic_partitions(topic), 0);
+		if (topic && kbr_str_equal(name, topic->name)) {
+			writer = beat->may_use(beat->ctx, topic, KBR_MAY_PRODUCE);
+			code = kbr_share_group_add_locked(group, topic->id,
+							  kbr_topic_partitions(topic),
+							  writer ? KBR_SHARE_WRITER : 0);
+		}
 		kbr_topic_put(topic);
 		cond_resched();
 	}
@@ -93,7 +100,7 @@ static s16 kbr_share_member_update(struct kbr_group *group, struct kbr_share_mem
 	if (same)
 		return 0;
 	kbr_share_group_bump_locked(group);
-	return kbr_share_member_add_topics(group, member);
+	return kbr_share_member_add_topics(group, member, beat);
 }
 
 static s16 kbr_share_member_do_beat(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
@@ -116,7 +123,7 @@ static s16 kbr_share_member_do_beat(struct kbr_group *group, const struct kbr_co
 	kbr_group_config_get(group->groups->broker, &group->name, group->share->self.value.flags, &config);
 	member->deadline = now + config.session_ms;
 	if (member->topics != atomic_read(&group->groups->topics))
-		kbr_share_member_add_topics(group, member);
+		kbr_share_member_add_topics(group, member, beat);
 	if (!kbr_share_assignor_run_locked(group))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	member->epoch = group->generation;

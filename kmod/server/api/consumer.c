@@ -160,11 +160,11 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 	return 0;
 }
 
-static bool kbr_beat_may_read(void *ctx, const struct kbr_topic *topic)
+static bool kbr_beat_may_use(void *ctx, const struct kbr_topic *topic, unsigned int what)
 {
 	const struct kbr_client client = kbr_request_quiet_client(ctx);
 
-	return !kbr_client_use_topic(&client, topic, KBR_MAY_LOOK);
+	return !kbr_client_use_topic(&client, topic, what);
 }
 
 /* As in Kafka, the whole heartbeat fails if the client may not describe one of the subscribed topics. */
@@ -224,7 +224,7 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_request *gr
 	struct kbr_consumer_beat beat = {
 		.client_id = req->header.client_id,
 		.instance_id.len = -1,
-		.may_read = kbr_beat_may_read,
+		.may_use = kbr_beat_may_use,
 		.access = READ_ONCE(kbr_request_broker(req)->acls->generation) +
 			  READ_ONCE(kbr_request_broker(req)->mappings->generation),
 		.ctx = req,

@@ -76,12 +76,14 @@ static int kbr_offsets_keep_name(struct kbr_request *req, struct kbr_group_reque
 
 /* May the client commit offsets of the topic? Return: 0 or a Kafka error. A @key with an id also gets the name. */
 static s16 kbr_offsets_check_topic(struct kbr_request *req, struct kbr_group_request *greq,
-				   struct kbr_topic_key *key)
+				   struct kbr_topic_key *key, bool *writer)
 {
+	const struct kbr_client client = kbr_request_quiet_client(req);
 	struct kbr_topic *topic;
 	int err;
 
 	topic = kbr_request_topic_by_key(req, key, KBR_MAY_CONSUME, &err);
+	*writer = topic && !kbr_client_use_topic(&client, topic, KBR_MAY_PRODUCE);
 	if (key->by_id && topic)
 		err = kbr_offsets_keep_name(req, greq, topic, &key->name);
 	kbr_topic_put(topic);
@@ -96,19 +98,22 @@ static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_req
 				   unsigned int room, s64 expire_ms)
 {
 	struct kbr_topic_key key;
+	bool writer = false;
 	s32 parts;
 	s16 code;
 
 	kbr_offsets_get_key(req, &req->body, &key);
 	parts = kbr_get_count(&req->body);
 	/* Skip a topic without partitions: the check may allocate its name, and the number of topics has no limit. */
-	code = parts ? kbr_offsets_check_topic(req, greq, &key) : 0;
+	code = parts ? kbr_offsets_check_topic(req, greq, &key, &writer) : 0;
 	for (; parts > 0 && greq->offsets_count < room; parts--) {
 		struct kbr_group_offset *offset = &greq->offsets[greq->offsets_count++];
 
 		offset->topic = key.name;
 		memcpy(offset->topic_id, key.id, sizeof(offset->topic_id));
 		offset->expire_ms = expire_ms;
+		offset->writer = writer;
+		offset->reset = req->conn->peer_id >= 0;
 		offset->code = code;
 		kbr_offsets_get(req, &req->body, offset);
 	}

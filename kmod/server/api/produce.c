@@ -217,13 +217,14 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 	struct kbr_wire_writer *w = &req->reply;
 	bool good = !result->err;
 	bool full = result->err == -ENOSPC && req->conn->peer_id >= 0;
+	s64 mark = result->why ? KBR_FORWARD_HELD : KBR_FORWARD_FULL;
 	int err = good && p->origin.found ? -EALREADY : result->err;
 	size_t at;
 
 	kbr_put_s32(w, state->index);
 	at = w->len;
 	kbr_put_s16(w, state->txn_code ?: kbr_produce_code(err));
-	kbr_put_s64(w, good ? p->base_offset : full ? KBR_FORWARD_FULL : -1);
+	kbr_put_s64(w, good ? p->base_offset : full ? mark : -1);
 	kbr_put_s64(w, good ? p->log_append_time : -1);
 	if (req->header.version >= 5)
 		kbr_put_s64(w, good ? kbr_log_floor(&part->log) : -1);
@@ -291,6 +292,23 @@ static void kbr_produce_correct(struct kbr_request *req, const struct kbr_produc
 }
 
 /* ---- one partition ---- */
+
+#define KBR_PRODUCE_TEXT_SIZE	192
+
+/* If a group's hold makes @topic refuse writes, say so in @text. Return: @text or NULL. */
+static const char *kbr_produce_hold_text(struct kbr_topic *topic, char *text)
+{
+	bool held;
+
+	down_read(&topic->broker->topics_sem);
+	held = topic->hold.state == KBROKER_HOLD_STATE_REFUSING && topic->hold.group;
+	if (held)
+		snprintf(text, KBR_PRODUCE_TEXT_SIZE,
+			 "the disk is low, and group %.100s has not finished the topic's old records",
+			 topic->hold.group);
+	up_read(&topic->broker->topics_sem);
+	return held ? text : NULL;
+}
 
 /* Limit decompression, so that small, highly compressed requests cannot occupy the workers that followers also need. */
 static noinline int kbr_produce_check_expansion(const struct kbr_request *req, const struct kbr_batch *batch,
@@ -559,6 +577,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 	struct kbr_produce_result result = { .record = -1 };
 	struct kbr_produce *p = &state->produce;
 	struct kbr_partition *part = NULL;
+	char text[KBR_PRODUCE_TEXT_SIZE];
 	size_t at;
 
 	result.err = state->topic_err ?: state->index_err;
@@ -597,6 +616,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.why = "an earlier batch was refused; reconnect, and resend from the oldest batch";
 	} else if (unlikely(result.err == -EROFS) && part && !part->topic->internal) {
 		result.why = "the topic is a mirror, which accepts no records from producers until it is promoted";
+	} else if (unlikely(result.err == -ENOSPC) && part) {
+		result.why = kbr_produce_hold_text(part->topic, text);
 	} else if (result.err && p->fault) {
 		result.err = kbr_produce_fault_errno(result.err, p->fault);
 		result.why = kbr_batch_fault_text(p->fault);

@@ -266,7 +266,7 @@ static bool kbr_share_offsets_change(struct kbr_request *req, struct kbr_group_r
 	u8 flags;
 
 	/* Brokers send this for "kbroker group reset-offsets"; a new group then gets the /dev queue defaults. */
-	flags = kbr_request_peer(req, &epoch) >= 0 ? KBR_SHARE_QUEUE : 0;
+	flags = kbr_request_peer(req, &epoch) >= 0 ? KBR_SHARE_QUEUE | KBR_SHARE_WRITER : 0;
 	group = kbr_group_request_find(req, &name, alters, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (group)
 		code = kbr_share_offsets_read(req, greq);

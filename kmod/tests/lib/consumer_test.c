@@ -21,7 +21,7 @@ static void kbr_cgt_tell(void *ctx, const struct kbr_consumer_answer *answer)
 		c->assigned |= BIT(answer->assigned->at[i].partition);
 }
 
-static bool kbr_cgt_may_read(void *ctx, const struct kbr_topic *topic)
+static bool kbr_cgt_may_use(void *ctx, const struct kbr_topic *topic, unsigned int what)
 {
 	return !((struct kbr_cgt_client *)ctx)->denied;
 }
@@ -55,7 +55,7 @@ static s16 kbr_cgt_send(struct kbr_cgt_client *c, struct kbr_consumer_beat *beat
 	beat->client_id = kbr_gt_str("c");
 	beat->client_host = kbr_gt_str("/192.0.2.1");
 	beat->rack.len = -1;
-	beat->may_read = kbr_cgt_may_read;
+	beat->may_use = kbr_cgt_may_use;
 	beat->ctx = c;
 	beat->access = c->denied;
 	valid = kbr_consumer_beat(c->gt->group, beat, c->gt->now, &wait, kbr_cgt_tell, c);

@@ -8,10 +8,10 @@
 
 /* In the order of enum kbr_share_op */
 #define SHARE_OPS	"workers claim write open take ack sync close renew wake look positions " \
-			"orphan rescued"
+			"orphan rescued holds"
 enum {
 	WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK, POSITIONS,
-	ORPHAN, RESCUED,
+	ORPHAN, RESCUED, HOLDS,
 };
 
 #define ACK_TYPES	"accept release reject renew return redrive later cancel skip revoke unknown"
@@ -111,6 +111,11 @@ static void put_arguments(struct kbr_wire_writer *w, unsigned int op)
 		kbr_put_s32(w, ask_number("call.index", "0"));
 		kbr_put_s64(w, ask_number("call.producer_id", "0"));
 		kbr_put_s16(w, ask_number("call.producer_epoch", "0"));
+		break;
+	case HOLDS:
+		kbr_put_s32(w, ask_number("call.partition", "0"));
+		kbr_put_s32(w, ask_number("call.count", "1"));
+		kbr_put_s64(w, ask_number("call.first", "0"));
 		break;
 	}
 }

@@ -12,6 +12,7 @@ from device_lib import BATCH, DEV, batch, kbroker, open_
 from waits import comes_true, wait_for
 
 HOUR = 3600 * 1000
+DAY = 24  # in the unit of age()
 GROUPS, MAX = "retention.hold.groups", "retention.hold.max.ms"
 SHORT = "segment.bytes=16384", f"retention.ms={HOUR}"
 OFTEN = "log.retention.check.interval.ms=50"
@@ -56,6 +57,25 @@ def write_old(name, *hours, partition=0, dev=DEV):
 def holders(name, command=kbroker):
     topics = {each["topic"]: each for each in json.loads(command("topic", "list", "--json"))}
     return topics[name]["configs"].get(GROUPS, "").split(",")
+
+
+def hold_of(name, command=kbroker):
+    """The state of a topic's hold, its group, and the last group that retention has overtaken"""
+    topics = {each["topic"]: each for each in json.loads(command("topic", "list", "--json"))}
+    return tuple(topics[name].get(key) for key in ("hold_state", "hold_group", "overtaken_group"))
+
+
+@contextlib.contextmanager
+def free_space(directory, percent):
+    """Only so much of this directory's disk is free."""
+    disk, path = os.statvfs(directory), f"{directory}/filler"
+    with open(path, "wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0,
+                           (disk.f_bavail - disk.f_blocks * percent // 100) * disk.f_frsize)
+    try:
+        yield
+    finally:
+        os.unlink(path)
 
 
 def ranges(name, command=kbroker):

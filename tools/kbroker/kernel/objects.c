@@ -104,6 +104,8 @@ const struct kb_attr_def kb_broker_attrs[] = {
 	{ 0 }
 };
 
+static const char *const hold_states[] = { "none", "limited", "unlimited", "unknown", "refusing" };
+
 const struct kb_attr_def kb_topic_attrs[] = {
 	{ KBROKER_A_TOPIC_EVENT_SEQ, KB_ATTR_U64, "seq" },
 	{ KBROKER_A_TOPIC_EVENT_REASON, KB_ATTR_WORD, "reason", WORDS(reasons) },
@@ -119,6 +121,10 @@ const struct kb_attr_def kb_topic_attrs[] = {
 	{ KBROKER_A_TOPIC_INTERNAL, KB_ATTR_FLAG, "internal" },
 	{ KBROKER_A_TOPIC_HANDLES, KB_ATTR_U32, "handles" },
 	{ KBROKER_A_TOPIC_CONFIG, KB_ATTR_CONFIGS, "configs" },
+	{ KBROKER_A_TOPIC_HOLD_STATE, KB_ATTR_WORD, "hold_state", WORDS(hold_states) },
+	{ KBROKER_A_TOPIC_HOLD_GROUP, KB_ATTR_TEXT, "hold_group" },
+	{ KBROKER_A_TOPIC_OVERTAKEN_GROUP, KB_ATTR_TEXT, "overtaken_group" },
+	{ KBROKER_A_TOPIC_OVERTAKEN_AGE_MS, KB_ATTR_U64, "overtaken_age_ms" },
 	{ KBROKER_A_TOPIC_PIPE_ERROR, KB_ATTR_U32, "pipe_error" },
 	{ KBROKER_A_TOPIC_PIPE_ERROR_AGE_MS, KB_ATTR_U64, "pipe_error_age_ms" },
 	{ 0 }
