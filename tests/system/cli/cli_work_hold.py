@@ -1,17 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""The option --hold of "kbroker work": the jobs that it saves, and how it changes the list."""
+"""The option --hold of "kbroker work", and what the commands say about the holds of groups."""
 import json
 import shutil
 import subprocess
 
-from device_lib import kbroker, topic
-from hold_lib import GROUPS, OFTEN, SHORT, age, checked, holders, options, reaches, starts
+from device_lib import DIR, kbroker, topic
+from hold_lib import (DAY, GROUPS, OFTEN, SHORT, age, checked, commit, free_space, hold_of, holders,
+                      options, reaches, starts)
 from monitor_lib import AS_DYNAMIC_USER, COMMAND
-from queue_lib import put, run_parts
+from queue_lib import Worker, put, run_parts
 from queue_view_lib import shows
 from tap import equal, say
-from waits import comes_true
+from waits import comes_true, wait_for
 from work_lib import ends, left, output, says, start
 
 IDLE = "--hold", "--idle", "1ms", "true"
@@ -29,7 +30,7 @@ def advice(name):
 
 def one_of_ten(name, hold):
     """Run one of ten jobs that are two hours old, and then shorten the retention to an hour."""
-    kbroker("topic", "alter", name, *options(SHORT[0]))
+    kbroker("topic", "alter", name, *options(SHORT[0], "retention.ms=7d"))
     age(name, *[2] * 10)
     said = ends("a worker runs one job", start(name, f"{hold} --count 1", "true"), 0)
     kbroker("topic", "alter", name, *options(SHORT[1]))
@@ -106,4 +107,70 @@ def refusals(name):
          "has no effect on topic long")
 
 
-run_parts(unheld, held, together, topics, refusals)
+def findings(kind, name):
+    """This fails unless the health check passes."""
+    status = json.loads(kbroker("broker", "status", "--check", "--json"))
+    return [(each["level"], each["text"], each["command"]) for each in status["attention"]
+            if each["kind"] == kind and f"opic {name} " in each["text"]]
+
+
+def finds(what, kind, name, level, group):
+    comes_true(lambda: findings(kind, name))
+    equal(what, [(found, f"roup {group} " in text, command)
+                 for found, text, command in findings(kind, name)],
+          [(level, True, f"kbroker group describe {group}")])
+
+
+def produce(name, *more):
+    producer = subprocess.Popen(("kbroker", "produce", name, *more), text=True,
+                                stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+    said = producer.communicate("job\n", timeout=120)[1]
+    return producer.returncode, said
+
+
+def unset(name):
+    kbroker("broker", "alter", *options(OFTEN))
+    kbroker("topic", "alter", name, *options(SHORT[0]))
+    equal("without a queue, a job cannot wait for ten days", produce(name, "--delay", "10d")[0], 1)
+    Worker(name, name).close()
+    age(name, *[40 * DAY] * 3)
+    equal("without a retention time, a worker does not warn of old jobs",
+          ends("it runs one", start(name, "--later 75=7d --count 1", "true"), 0), "")
+    finds("the status names the queue", "retention_held", name, "warning", name)
+    say(f"kept, because group {name} " in kbroker("topic", "describe", name), "so does the topic")
+    said = ends("--hold is accepted", start(name, "--hold --count 1", "true"), 0)
+    say("30" not in said and "warning" not in said, "and sets no limit", said)
+    equal("so the old job is no error", [each[0] for each in findings("retention_held", name)],
+          ["warning"])
+    equal("a job can wait for months", produce(name, "--delay", "90d")[0], 0)
+
+
+def low(name):
+    kbroker("broker", "alter", *options(OFTEN))
+    for each in name, "idle":
+        kbroker("topic", "create", each, "--if-not-exists")
+        kbroker("topic", "alter", each, *options(SHORT[0]))
+    Worker(name, "slow").close()
+    commit("forgotten", "idle", 0)
+    for each in name, "idle":
+        age(each, 8 * DAY, 8 * DAY)
+    finds("an idle group is named", "retention_held", "idle", "warning", "forgotten")
+    topic("input")
+    put("input", b"record")
+    with free_space(DIR, 2):
+        finds("a refusal is an error, and no problem", "writes_refused", name, "error", "slow")
+        finds("so is a group's loss", "group_overtaken", "idle", "error", "forgotten")
+        say("group slow has not" in kbroker("topic", "describe", name) and
+            "group forgotten lost" in kbroker("topic", "describe", "idle"), "the topics show both")
+        status, said = produce(name)
+        say(status == 1 and "group slow has not" in said, "produce names the group", said)
+        transform = subprocess.Popen(("kbroker", "transform", "input", name, "--group", "copy",
+                                      "--idle", "1ms", "cat"), text=True, stderr=subprocess.PIPE)
+        say(says(transform, "group slow has not"), "and so does a transform")
+        kbroker("group", "purge", "slow")
+        wait_for(lambda: not hold_of(name)[0])
+        ends("which continues after a purge", transform, 0)
+        equal("that ends the finding", findings("writes_refused", name), [])
+
+
+run_parts(unheld, held, together, topics, refusals, unset, low)

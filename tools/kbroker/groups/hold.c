@@ -130,7 +130,7 @@ static void tell_limit(struct kb_nl *nl, const char *topic, const char *group, b
 
 	kb_retention_load(nl, topic, &retention);
 	kb_retention_warn_futile(&retention, topic);
-	if (added && retention.held_ms > retention.ms)
+	if (added && kb_retention_ms(&retention, group) > retention.ms)
 		kb_remark("topic %s now keeps the records that group %s has not finished for %s",
 			  topic, group, kb_human_span(retention.held_ms, span));
 	else if (added)

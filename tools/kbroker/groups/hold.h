@@ -6,7 +6,7 @@
 #include "kbroker.h"
 
 #define KB_OPT_HOLD \
-	{ "hold", 0, NULL, "make retention keep the records that the group has not finished" }
+	{ "hold", 0, NULL, "keep the group's unfinished records beyond a set retention time" }
 
 /**
  * kb_hold_add() - add @group to the retention.hold.groups of @topic, and wait until that is stored

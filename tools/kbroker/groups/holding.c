@@ -10,6 +10,7 @@
 #include "kernel/remote.h"
 
 #define DAY_MS	(24 * 3600 * INT64_C(1000))
+#define UNFINISHED "group %s has not finished the topic's old records"
 
 static bool is_placed(const struct kb_held_topic *topic, const struct kb_group_offset *at)
 {
@@ -83,6 +84,20 @@ static void judge_backup(const struct kb_held_topic *topic, const struct kb_grou
 	holding->is_ending = true;
 }
 
+/* Only the leader knows a stopped transform from an idle group. */
+static bool is_unlimited(const struct kb_held_topic *topic, const char *name,
+			 const struct kb_group *group)
+{
+	const struct kb_hold_report *report = topic->report;
+
+	if (!group || !topic->hold->by_position || topic->hold->bounded)
+		return false;
+	if (report->group && !strcmp(report->group, name))
+		return report->state != KBROKER_HOLD_STATE_LIMITED;
+	return group->share || group->members_count ||
+	       !strncmp(name, KB_HOLD_MIRROR, strlen(KB_HOLD_MIRROR));
+}
+
 void kb_holding_find(const struct kb_held_topic *topic, const char *name, const struct kb_group *group,
 		     struct kb_holding *holding)
 {
@@ -98,6 +113,8 @@ void kb_holding_find(const struct kb_held_topic *topic, const char *name, const 
 		holding->name += strlen(KB_HOLD_MIRROR);
 	}
 	unplaced = find_age(topic, group, holding);
+	if (!unplaced && is_unlimited(topic, name, group))
+		max_ms = -1;
 	if (retention_ms >= 0 && holding->age_ms > retention_ms) {
 		holding->is_long = holding->age_ms - retention_ms > MIN(retention_ms, DAY_MS);
 		holding->is_ending = max_ms >= 0 && holding->age_ms >= max_ms - max_ms / 4;
@@ -159,10 +176,11 @@ static void report_group(struct kb_nl *nl, const struct kb_held_topic *topic, ch
 			  holding.kind, holding.name, topic->name);
 }
 
-void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
+static void report_listed(struct kb_nl *nl, const char *topic, const struct kb_hold_report *report,
+			  bool fields)
 {
 	struct kb_retention hold;
-	struct kb_held_topic held = { .name = topic, .hold = &hold };
+	struct kb_held_topic held = { .name = topic, .hold = &hold, .report = report };
 	struct nl_msg *msg;
 	char *rest;
 
@@ -181,4 +199,93 @@ void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
 	free(held.oldest_ms);
 	free(held.bytes);
 	free(hold.groups);
+}
+
+char *kb_hold_cause(const struct kb_hold_report *report)
+{
+	char *group = kb_disarm(kb_strdup(report->group ?: "?")), *text = nullptr;
+
+	if (report->state == KBROKER_HOLD_STATE_REFUSING)
+		text = kb_asprintf("a disk is low, and " UNFINISHED, group);
+	else if (report->state == KBROKER_HOLD_STATE_UNKNOWN)
+		text = kb_strdup("a coordinator does not answer, so any group might need them");
+	else if (report->state == KBROKER_HOLD_STATE_LIMITED)
+		text = kb_asprintf("group %s has not finished them, and loses them after %s",
+				   group, KB_CONFIG_HOLD_MAX " or on a low disk");
+	else if (report->state)
+		text = kb_asprintf("group %s has not finished them", group);
+	free(group);
+	return text;
+}
+
+void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
+{
+	struct kb_hold_report report = kb_hold_report_ask(nl, topic);
+	char *cause = kb_hold_cause(&report), span[24];
+
+	if (report.state == KBROKER_HOLD_STATE_REFUSING && fields)
+		kb_field("refuses writes", "%s", cause);
+	else if (cause && fields)
+		kb_field("old records", "kept, because %s", cause);
+	if (report.overtaken && fields)
+		kb_field("overtaken", "group %s lost unread records %s ago",
+			 kb_disarm(report.overtaken), kb_human_span(report.overtaken_age_ms, span));
+	report_listed(nl, topic, &report, fields);
+	kb_hold_report_free(&report);
+	free(cause);
+}
+
+/* Only the leader reports a refusal. Other nodes can name the group with the oldest record. */
+static char *guess_refusal(struct kb_nl *nl, const char *topic)
+{
+	int64_t oldest_ms = atoll(KB_RETENTION_DEFAULT);
+	char *name = nullptr, *text = nullptr;
+	struct kb_groups groups;
+
+	if (!kb_cluster_level(nl) || !kb_positions_hold(nl, topic))
+		return nullptr;
+	kb_groups_load(nl, nullptr, true, &groups);
+	for (size_t i = 0; i < groups.count; i++) {
+		for (size_t n = 0; n < groups.list[i].count; n++) {
+			const struct kb_group_offset *at = &groups.list[i].offsets[n];
+
+			if (strcmp(at->topic, topic) || at->lag <= 0 || at->lag_ms <= oldest_ms)
+				continue;
+			oldest_ms = at->lag_ms;
+			name = groups.list[i].name;
+		}
+	}
+	if (name)
+		text = kb_asprintf("a disk is low or full, and " UNFINISHED, kb_disarm(name));
+	kb_groups_free(&groups);
+	return text;
+}
+
+char *kb_hold_refusal(const char *topic)
+{
+	struct kb_hold_report report;
+	struct kb_nl nl;
+	char *text;
+
+	if (kb_nl_connect(&nl))
+		return nullptr;
+	report = kb_hold_report_ask(&nl, topic);
+	text = report.state == KBROKER_HOLD_STATE_REFUSING ? kb_hold_cause(&report) :
+							     guess_refusal(&nl, topic);
+	kb_hold_report_free(&report);
+	kb_nl_close(&nl);
+	return text;
+}
+
+bool kb_topic_has_queue(struct kb_nl *nl, const char *topic)
+{
+	struct kb_groups groups;
+	bool found = false;
+
+	kb_groups_load(nl, nullptr, true, &groups);
+	for (size_t i = 0; i < groups.count; i++)
+		for (size_t n = 0; groups.list[i].share && n < groups.list[i].count; n++)
+			found |= !strcmp(groups.list[i].offsets[n].topic, topic);
+	kb_groups_free(&groups);
+	return found;
 }

@@ -83,18 +83,34 @@ int kb_configs_json(struct kb_nl *nl, struct kb_json *js, const char *topic)
  * struct wanted - the config that kb_config_value() looks for
  * @name: its name
  * @value: its value
+ * @unset: nobody has set it
  */
 struct wanted {
 	const char *name;
 	char *value;
+	bool unset;
 };
 
 static void take_wanted(const struct kb_nl_msg *msg, void *arg)
 {
 	struct wanted *want = arg;
 
-	if (!want->value && !strcmp(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]), want->name))
-		want->value = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]));
+	if (want->value ||
+	    strcmp(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]), want->name))
+		return;
+	want->value = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]));
+	want->unset = kb_attr_u8(msg->attrs[KBROKER_A_CONFIG_ENTRY_SOURCE]) ==
+		      KBROKER_CONFIG_SOURCE_DEFAULT;
+}
+
+/** kb_config_is_unset() - does a config have kbroker's default? One that cannot be read has not. */
+bool kb_config_is_unset(struct kb_nl *nl, const char *topic, const char *name)
+{
+	struct wanted want = { .name = name };
+
+	kb_nl_call(nl, get_request(nl, topic), take_wanted, &want);
+	free(want.value);
+	return want.unset;
 }
 
 /** kb_config_ask() - like kb_config_value(), with the result in @value; returns the error of the request */

@@ -11,6 +11,7 @@ const char *kb_config_given(const char *name);
 bool kb_config_is_finer(const char *name, const char *than);
 void kb_configs_warn_broker(struct kb_nl *nl, const char *path);
 void kb_configs_warn_compression(void);
+bool kb_config_is_unset(struct kb_nl *nl, const char *topic, const char *name);
 bool kb_config_is_file(const char *text);
 
 #endif /* KBROKER_TOOL_CONFIGS_H */

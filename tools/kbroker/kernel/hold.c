@@ -7,8 +7,12 @@
 #include "base/limits.h"
 #include "codec/hold.h"
 #include "kbroker.h"
+#include "kernel/configs.h"
 #include "kernel/hold.h"
 #include "kernel/objects.h"
+
+/* From this level on, the leaders of a cluster can ask for the positions of all groups. */
+#define POSITIONS_LEVEL	11
 
 static bool has_both_policies(const char *value)
 {
@@ -57,6 +61,68 @@ int64_t kb_hold_retention_ms(int64_t retention_ms, const char *max_ms)
 	return hold_ms > retention_ms ? hold_ms : retention_ms;
 }
 
+struct kb_hold_report kb_hold_report_take(const struct kb_nl_msg *msg)
+{
+	const struct nlattr *overtaken = msg->attrs[KBROKER_A_TOPIC_OVERTAKEN_GROUP];
+	const struct nlattr *group = msg->attrs[KBROKER_A_TOPIC_HOLD_GROUP];
+
+	return (struct kb_hold_report){
+		.state = kb_attr_u8(msg->attrs[KBROKER_A_TOPIC_HOLD_STATE]),
+		.group = group ? kb_strdup(kb_attr_text(group)) : nullptr,
+		.overtaken = overtaken ? kb_strdup(kb_attr_text(overtaken)) : nullptr,
+		.overtaken_age_ms = kb_attr_s64(msg->attrs[KBROKER_A_TOPIC_OVERTAKEN_AGE_MS]),
+	};
+}
+
+static void take_report(const struct kb_nl_msg *msg, void *report)
+{
+	*(struct kb_hold_report *)report = kb_hold_report_take(msg);
+}
+
+struct kb_hold_report kb_hold_report_ask(struct kb_nl *nl, const char *topic)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_TOPIC_GET, 0);
+	struct kb_hold_report report = {};
+
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
+	kb_nl_call(nl, msg, take_report, &report);
+	return report;
+}
+
+void kb_hold_report_free(struct kb_hold_report *report)
+{
+	free(report->group);
+	free(report->overtaken);
+}
+
+static void take_level(const struct kb_nl_msg *msg, void *level)
+{
+	*(uint32_t *)level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
+}
+
+uint32_t kb_cluster_level(struct kb_nl *nl)
+{
+	uint32_t level = 0;
+
+	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, 0), take_level, &level);
+	return level;
+}
+
+bool kb_retention_is_unset(struct kb_nl *nl, const char *topic)
+{
+	return kb_config_is_unset(nl, topic, topic ? "retention.ms" : "log.retention.ms");
+}
+
+bool kb_positions_hold(struct kb_nl *nl, const char *topic)
+{
+	uint32_t level;
+
+	if (!kb_retention_is_unset(nl, topic))
+		return false;
+	level = kb_cluster_level(nl);
+	return !level || level >= POSITIONS_LEVEL;
+}
+
 void kb_retention_load(struct kb_nl *nl, const char *topic, struct kb_retention *retention)
 {
 	char *policy = kb_config_value(nl, topic, "cleanup.policy"), *max_ms;
@@ -67,6 +133,8 @@ void kb_retention_load(struct kb_nl *nl, const char *topic, struct kb_retention 
 		retention->bytes = kb_config_integer(nl, topic, "retention.bytes", -1);
 		max_ms = kb_config_value(nl, topic, KB_CONFIG_HOLD_MAX);
 		retention->held_ms = kb_hold_retention_ms(retention->ms, max_ms);
+		retention->by_position = kb_positions_hold(nl, topic);
+		retention->bounded = max_ms;
 		free(max_ms);
 	}
 	free(policy);
@@ -79,7 +147,11 @@ void kb_retention_load(struct kb_nl *nl, const char *topic, struct kb_retention 
 
 int64_t kb_retention_ms(const struct kb_retention *retention, const char *group)
 {
-	return kb_hold_names(retention->groups, group) ? retention->held_ms : retention->ms;
+	bool listed = kb_hold_names(retention->groups, group);
+
+	if (retention->by_position && !(listed && retention->bounded))
+		return -1;
+	return listed ? retention->held_ms : retention->ms;
 }
 
 char *kb_retention_remedy(const struct kb_retention *retention, const char *group, int64_t ms)
@@ -104,7 +176,7 @@ const char *kb_retention_shortcut(const char *remedy)
 
 void kb_retention_warn_futile(const struct kb_retention *retention, const char *topic)
 {
-	if (retention->ms >= 0 && retention->held_ms == retention->ms)
+	if (!retention->by_position && retention->ms >= 0 && retention->held_ms == retention->ms)
 		kb_warn_hint("raise retention.hold.max.ms",
 			     "retention.hold.groups has no effect on topic %s: retention.hold.max.ms is not above retention.ms",
 			     topic);

@@ -15,6 +15,8 @@
 #define KB_HOLD_MIRROR		"__mirror:"
 /* A backup commits the ends of its history to the group with this prefix and its --hold. */
 #define KB_HOLD_BACKUP		"__backup:"
+/* The value of retention.ms that nobody has set, in kbroker and in Kafka */
+#define KB_RETENTION_DEFAULT	"604800000"
 
 /**
  * struct kb_retention - the limits of a topic; each number is -1 if it does not apply, or is not known
@@ -22,6 +24,8 @@
  * @held_ms: the same for records that one of @groups has not finished
  * @bytes: the size of a partition from which records are deleted
  * @compacted: its cleanup.policy has "compact", which @groups suspend
+ * @by_position: nobody has set a retention time, so the position of every group holds its records
+ * @bounded: the topic sets retention.hold.max.ms, which then limits @groups even with @by_position
  * @groups: the value of retention.hold.groups; NULL if it names no group
  */
 struct kb_retention {
@@ -29,8 +33,36 @@ struct kb_retention {
 	int64_t held_ms;
 	int64_t bytes;
 	bool compacted;
+	bool by_position;
+	bool bounded;
 	char *groups;
 };
+
+/**
+ * struct kb_hold_report - the holds of a topic, in the partitions that this broker leads
+ * @state: why the topic keeps old records
+ * @group: the group that causes @state, or NULL
+ * @overtaken: the last group whose unread records retention has deleted, or NULL
+ * @overtaken_age_ms: time since that deletion
+ */
+struct kb_hold_report {
+	enum kbroker_hold_state state;
+	char *group;
+	char *overtaken;
+	int64_t overtaken_age_ms;
+};
+
+/** kb_hold_report_take() - read the report in the topic @msg; free it afterwards */
+struct kb_hold_report kb_hold_report_take(const struct kb_nl_msg *msg);
+/** kb_hold_report_ask() - the same for the name @topic; the report is empty after an error */
+struct kb_hold_report kb_hold_report_ask(struct kb_nl *nl, const char *topic);
+void kb_hold_report_free(struct kb_hold_report *report);
+/** kb_cluster_level() - the level of the broker's cluster; 0 if it is standalone or unknown */
+uint32_t kb_cluster_level(struct kb_nl *nl);
+/** kb_retention_is_unset() - has neither @topic nor its broker set a time? @topic may be NULL */
+bool kb_retention_is_unset(struct kb_nl *nl, const char *topic);
+/** kb_positions_hold() - does the position of every group hold its records? @topic may be NULL */
+bool kb_positions_hold(struct kb_nl *nl, const char *topic);
 
 /** kb_config_is_own() - is @name a config that Kafka lacks, and topics list only while set? */
 bool kb_config_is_own(const char *name);

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "groups/holding.h"
 #include "kbroker.h"
 #include "records/produce.h"
 #include "records/producer_opts.h"
@@ -303,13 +304,16 @@ static char *fates(const struct produce *p)
 
 static int report_failed(const struct produce *p, const char *done)
 {
-	const char *config, *why = why_failed(p, p->error, &config);
+	char *held = p->error == ENOSPC ? kb_hold_refusal(p->dev.topic) : NULL;
+	const char *config = NULL, *why = held ?: why_failed(p, p->error, &config);
 	char *hint = NULL, *value = NULL, *limit = kb_strdup(""), *fate = fates(p);
 	uint64_t earlier = first_failed(p) - 1;
 	char line[40] = "", later[64] = "";
 	int ret;
 
-	if (p->error == ENOSPC)
+	if (held)
+		hint = kb_strdup(KB_HOLD_REMEDY);
+	else if (p->error == ENOSPC)
 		hint = kb_strdup("free space on the disk, or shorten the topic's retention");
 	else if (p->error == EROFS)
 		hint = kb_asprintf("produce to the source, or make the topic writable with 'kbroker mirror promote %s'",
@@ -338,6 +342,7 @@ static int report_failed(const struct produce *p, const char *done)
 			      "any input after record %" PRIu64 " was skipped", fate, p->dev.topic,
 			      earlier + 1, p->error_partition, line, why, limit, earlier, later,
 			      done, p->accepted);
+	free(held);
 	free(fate);
 	free(limit);
 	free(value);

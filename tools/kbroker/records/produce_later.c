@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "cli/when.h"
+#include "groups/holding.h"
 #include "kernel/hold.h"
 #include "kernel/objects.h"
 #include "records/produce.h"
@@ -168,6 +169,10 @@ static void load_life(struct produce *p, struct kb_nl *nl)
 	kb_retention_load(nl, p->dev.topic, &retention);
 	s->held = retention.groups;
 	s->life_ms = s->held ? retention.held_ms : retention.ms;
+	/* A queue holds its jobs. The list of groups can be long, so it is read only if needed. */
+	if (retention.by_position && !(s->held && retention.bounded) &&
+	    s->due - kb_now_ms() > retention.ms / 2 && kb_topic_has_queue(nl, p->dev.topic))
+		s->life_ms = -1;
 	s->restamped = type && !strcmp(type, "LogAppendTime");
 	free(retention.groups);
 	free(type);

@@ -8,6 +8,7 @@
 #include <linux/kbroker.h>
 
 #include "groups/groups.h"
+#include "kernel/hold.h"
 #include "kernel/objects.h"
 #include "lib/member.h"
 #include "transform/inquiry.h"
@@ -17,6 +18,18 @@
  * They are then awaited only for somewhat longer than a transaction lasts by default.
  */
 #define BLIND_MS	75000
+
+bool kb_could_hold(const struct kb_transform_options *options)
+{
+	struct kb_nl nl;
+	bool held;
+
+	if (options->hold || kb_nl_connect(&nl))
+		return !options->hold;
+	held = kb_positions_hold(&nl, options->input);
+	kb_nl_close(&nl);
+	return !held;
+}
 
 char *kb_overtaken_partitions(const struct kb_transform_options *options)
 {

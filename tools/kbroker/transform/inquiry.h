@@ -21,6 +21,8 @@ struct kb_inquiry {
 
 /* Call this before the group is joined, and only while its broker runs. */
 struct kb_inquiry kb_inquire(const struct kb_transform_options *options);
+/* Whether --hold is not given, and would keep records that the group's position does not */
+bool kb_could_hold(const struct kb_transform_options *options);
 /* The partitions whose log start has passed the group, like "0,2", to be freed; NULL if unknown */
 char *kb_overtaken_partitions(const struct kb_transform_options *options);
 /*

@@ -18,6 +18,7 @@
 
 #include "cli/first_error.h"
 #include "groups/hold.h"
+#include "groups/holding.h"
 #include "lib/comeback.h"
 #include "lib/member.h"
 #include "transform/inquiry.h"
@@ -128,7 +129,8 @@ static void stop_at_loss(struct transform *t)
 	hint = kb_asprintf("%s 'kbroker group reset-offsets %s --topic %s:%s --to-earliest'%s",
 			   "to continue without them, run", options->group, options->input,
 			   partitions ?: "PARTITIONS",
-			   options->hold ? "" : "; --hold makes retention wait for the group");
+			   kb_could_hold(options) ?
+			   "; --hold makes retention wait for the group" : "");
 	finish(t, kb_fail(ENODATA, hint,
 			  "retention has deleted records of topic %s before group %s read them",
 			  options->input, options->group));
@@ -167,7 +169,7 @@ static void commit_failed(struct transform *t, int err)
 {
 	struct kb_outbox *refuser = t->circuit->refuser;
 	const char *cause = kb_outbox_cause(err);
-	char *what;
+	char *what, *held;
 
 	/* Only output in JSON has timestamps of its own. The others are refused for a clock. */
 	if (refuser && err == -ETIME) {
@@ -182,7 +184,9 @@ static void commit_failed(struct transform *t, int err)
 	}
 	t->sift.limit = kb_pace_failed(&t->pace, t->intake.records);
 	what = refuser ? kb_asprintf("cannot produce to topic %s", refuser->dev.topic) : NULL;
-	retry(t, what ?: "cannot commit a batch", cause);
+	held = err == -ENOSPC ? kb_hold_refusal((refuser ?: &t->circuit->output)->dev.topic) : NULL;
+	retry(t, what ?: "cannot commit a batch", held ?: cause);
+	free(held);
 	free(what);
 }
 

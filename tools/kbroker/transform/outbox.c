@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "groups/holding.h"
 #include "kernel/objects.h"
 #include "lib/lib.h"
 #include "transform/options.h"
@@ -328,8 +329,12 @@ const char *kb_outbox_cause(int err)
 static bool probe_failed(const struct kb_outbox *outbox, enum kb_fault_kind kind, int err,
 			 struct kb_fault *fault)
 {
-	return kb_fault_set(fault, kind, "cannot produce to topic %s: %s", outbox->dev.topic,
-			    kb_outbox_cause(err));
+	char *held = err == -ENOSPC ? kb_hold_refusal(outbox->dev.topic) : NULL;
+	bool ret = kb_fault_set(fault, kind, "cannot produce to topic %s: %s", outbox->dev.topic,
+				held ?: kb_outbox_cause(err));
+
+	free(held);
+	return ret;
 }
 
 static bool refuse_time(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault)

@@ -32,6 +32,8 @@
 #define GROUP_AGE_MS	(24 * 3600 * 1000LL)
 /* A transaction that is open for longer was not ended by its time-out, which is at most 15 minutes by default */
 #define TXN_MS		(16 * 60000LL)
+/* A group's loss of unread records is an error for so long */
+#define OVERTAKEN_MS	(24 * 3600 * 1000LL)
 /* A mirror's loss is news for so long */
 #define LOSS_MS		(7 * 24 * 3600 * 1000LL)
 /* A failed append or .pipe is an error for so long, and then a warning */
@@ -256,6 +258,8 @@ static bool is_full(const struct kb_watch *watch)
 
 static const char *space_remedy(const struct kb_snap_topic *topic)
 {
+	if (topic->report.group && !topic->remote.tiered)
+		return "It keeps old records for a group: " KB_HOLD_REMEDY;
 	if (!topic->remote.tiered || topic->copy_disabled)
 		return "Lower its retention.ms or retention.bytes; "
 		       "a partition with one segment (see segment.bytes) is freed only as a whole";
@@ -655,11 +659,12 @@ static void check_groups(struct kb_watch *watch)
 		    "%zu more groups are behind.", behind - NAMED_MAX);
 }
 
-static const char *hold_advice(const struct kb_snap *now, const char *name, const char *group)
+static const char *hold_advice(struct kb_watch *watch, const char *name, const char *group)
 {
-	const struct kb_snap_topic *topic = kb_snap_topic(now, name);
+	const struct kb_snap_topic *topic = kb_snap_topic(&watch->now, name);
 
-	if (!topic || kb_hold_names(topic->hold.groups, group))
+	if (!topic || kb_hold_names(topic->hold.groups, group) ||
+	    kb_positions_hold(&watch->nl, name))
 		return "";
 	return " With 'kbroker work --hold', retention.ms waits for unfinished jobs.";
 }
@@ -692,7 +697,7 @@ static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
 		    kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
 		    "Queue %s lost %" PRId64 " job%s that retention deleted.%s", group->name,
 		    KB_QUEUE(&sum, LOST), plural((size_t)KB_QUEUE(&sum, LOST)),
-		    hold_advice(&watch->now, losing->topic, group->name));
+		    hold_advice(watch, losing->topic, group->name));
 	if (KB_QUEUE(&sum, PAUSED))
 		put(watch, -1, "queue_paused", KB_NOTICE_WARNING,
 		    kbroker_about("group resume %s", group->name, "group list"),
@@ -766,7 +771,12 @@ static void check_group_configs(struct kb_watch *watch)
 /* @named counts the groups that hold a topic for long. */
 static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic, size_t *named)
 {
-	struct kb_held_topic held = { .name = topic->name, .hold = &topic->hold, .count = topic->count };
+	struct kb_held_topic held = {
+		.name = topic->name,
+		.hold = &topic->hold,
+		.report = &topic->report,
+		.count = topic->count,
+	};
 	char *names = kb_strdup(topic->hold.groups), *rest = names, *name;
 	const struct kb_snap *now = &watch->now;
 	const struct kb_group *group;
@@ -797,14 +807,90 @@ static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic
 	free(names);
 }
 
+static char *describe_holder(const struct kb_snap *now, const char *group)
+{
+	if (!group)
+		return kbroker(now->cluster.member ? "cluster status" : "group list");
+	return kbroker_about("group describe %s", group, "group list");
+}
+
+/* A restart does not help, and other topics work, so a refusal is no problem for --check. */
+static void check_refusals(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t named = 0;
+
+	for (size_t i = 0; i < now->topics_count; i++) {
+		const struct kb_snap_topic *topic = &now->topics[i];
+		char *cause;
+
+		if (topic->report.state != KBROKER_HOLD_STATE_REFUSING || named++ >= NAMED_MAX)
+			continue;
+		cause = kb_hold_cause(&topic->report);
+		add(watch, "writes_refused", KB_NOTICE_ERROR,
+		    describe_holder(now, topic->report.group),
+		    "Topic %s refuses writes: %s. To resume them, " KB_HOLD_REMEDY ".",
+		    topic->name, cause);
+		free(cause);
+	}
+	if (named > NAMED_MAX)
+		add(watch, "writes_refused", KB_NOTICE_ERROR, kbroker("topic list --json"),
+		    "%zu more topics refuse writes.", named - NAMED_MAX);
+}
+
+static void check_overtaken(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t named = 0;
+	char span[24];
+
+	for (size_t i = 0; i < now->topics_count; i++) {
+		const struct kb_hold_report *report = &now->topics[i].report;
+
+		if (!report->overtaken || report->overtaken_age_ms > OVERTAKEN_MS ||
+		    named++ >= NAMED_MAX)
+			continue;
+		add(watch, "group_overtaken", KB_NOTICE_ERROR,
+		    describe_holder(now, report->overtaken),
+		    "Group %s lost unread records of topic %s %s ago: %s %s", report->overtaken,
+		    now->topics[i].name, kb_human_span(report->overtaken_age_ms, span),
+		    KB_CONFIG_HOLD_MAX " had passed, or a disk was low.",
+		    "Start its consumers, or delete the group.");
+	}
+	if (named > NAMED_MAX)
+		add(watch, "group_overtaken", KB_NOTICE_ERROR, kbroker("topic list --json"),
+		    "Groups have lost unread records of %zu more topics.", named - NAMED_MAX);
+}
+
+/* check_hold() covers the groups that the topic lists. */
+static void check_position(struct kb_watch *watch, const struct kb_snap_topic *topic, size_t *named)
+{
+	const struct kb_hold_report *report = &topic->report;
+	char *cause;
+
+	if (!report->state || report->state == KBROKER_HOLD_STATE_REFUSING ||
+	    (report->group && kb_hold_names(topic->hold.groups, report->group)) ||
+	    (*named)++ >= NAMED_MAX)
+		return;
+	cause = kb_hold_cause(report);
+	add(watch, "retention_held", KB_NOTICE_WARNING, describe_holder(&watch->now, report->group),
+	    "Topic %s keeps records for more than seven days, because %s.%s", topic->name, cause,
+	    report->group ? " Let the group catch up, or delete it." : "");
+	free(cause);
+}
+
 static void check_holds(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
 	size_t i, named = 0;
 
+	check_refusals(watch);
+	check_overtaken(watch);
 	for (i = 0; i < now->topics_count; i++)
 		if (now->topics[i].hold.groups)
 			check_hold(watch, &now->topics[i], &named);
+	for (i = 0; i < now->topics_count; i++)
+		check_position(watch, &now->topics[i], &named);
 	if (named > NAMED_MAX)
 		add(watch, "retention_held", KB_NOTICE_WARNING, kbroker("group top"),
 		    "Groups have held topics for a long time in %zu more cases.",

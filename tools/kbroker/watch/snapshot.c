@@ -195,6 +195,7 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 		.uid = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]),
 		.gid = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_GID]),
 		.mode = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]),
+		.report = kb_hold_report_take(msg),
 		.dead_source = source && *source ? kb_strdup(source) : NULL,
 		.held = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_HOLD_GROUPS),
 		.pipe_error = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PIPE_ERROR]),
@@ -659,6 +660,7 @@ void kb_snap_free(struct kb_snap *snap)
 	for (i = 0; i < snap->topics_count; i++) {
 		free(snap->topics[i].name);
 		free(snap->topics[i].dead_source);
+		kb_hold_report_free(&snap->topics[i].report);
 		free(snap->topics[i].hold.groups);
 		for (kind = 0; kind < KB_KINDS; kind++)
 			kb_latency_free(&snap->topics[i].latency[kind]);

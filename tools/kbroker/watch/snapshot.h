@@ -97,6 +97,7 @@ struct kb_snap_part {
  * @uid: its owner
  * @gid: its group
  * @mode: its permissions
+ * @report: the groups that keep its old records, or have lost them
  * @dead_source: its config dead.letter.source, or NULL
  * @held: it has the config retention.hold.groups
  * @copy_disabled: it is tiered, and has remote.log.copy.disable=true
@@ -125,6 +126,7 @@ struct kb_snap_topic {
 	uint32_t uid;
 	uint32_t gid;
 	uint16_t mode;
+	struct kb_hold_report report;
 	char *dead_source;
 	bool held;
 	bool copy_disabled;
