@@ -14,6 +14,7 @@
 #include "text.h"
 
 #define POLICY	"cleanup.policy"
+#define RETENTION "retention.ms"
 #define RATIO	"min.cleanable.dirty.ratio"
 #define SKEW	"message.timestamp.difference.max.ms"
 
@@ -22,7 +23,8 @@
  * @name: its name
  * @min: the least number that the broker takes
  * @max: the greatest; 0 if the value is no whole number
- * @vital: it decides when records are removed. The topic always sets it, and is not copied without it
+ * @vital: it decides when records are removed. The topic is not copied without it, and sets it
+ *	unless is_unset_retention() is true
  * @older: its name in older versions of Kafka, or NULL
  */
 static const struct copied {
@@ -143,6 +145,13 @@ static char *nearest(const struct copied *config, const char *text, bool *exact)
 	return kb_strdup(text);
 }
 
+/* Setting a retention time that nobody has chosen would end the holds of all groups. */
+static bool is_unset_retention(const struct kb_config *config)
+{
+	return config->is_unset && !strcmp(config->name, RETENTION) &&
+	       !strcmp(config->value, KB_RETENTION_DEFAULT);
+}
+
 void kb_configs_wanted(const struct kb_config_list *source, struct kb_config_list *wanted, char **changed)
 {
 	size_t i;
@@ -160,7 +169,8 @@ void kb_configs_wanted(const struct kb_config_list *source, struct kb_config_lis
 		if (!there)
 			continue;
 		value = nearest(&copied[i], there->value, &exact);
-		kb_config_list_put(wanted, copied[i].name, value, there->is_default && !copied[i].vital);
+		kb_config_list_put(wanted, copied[i].name, value,
+				   copied[i].vital ? is_unset_retention(there) : there->is_default);
 		if (changed && !exact)
 			kb_text_add(changed, "%s=%s for %s", copied[i].name, value, there->value);
 		free(value);
@@ -210,6 +220,12 @@ int kb_configs_apply(struct kb_nl *nl, struct kb_topic *local, const struct kb_c
 		bool same = here && kb_config_same(here->value ?: "", value) &&
 			    (!here->is_default || there->is_default);
 
+		/* A time that the local broker sets must not replace the source's default. */
+		if (here && there->is_default && !strcmp(there->name, RETENTION) &&
+		    kb_retention_is_unset(nl, NULL)) {
+			same = here->is_default;
+			value = NULL;
+		}
 		if (!same && (here || kb_config_is_own(there->name)))
 			kb_config_list_put(&change.configs, there->name, value, false);
 	}

@@ -257,12 +257,18 @@ static void take_configs(struct kb_source_survey *survey, const rd_kafka_ConfigR
 		return;
 	topic->configs_error = rd_kafka_ConfigResource_error(resource);
 	topic->configs_refused = topic->configs_error ? is_refusal(topic->configs_error) : !count;
-	for (i = 0; i < count; i++)
-		if (rd_kafka_ConfigEntry_value(entries[i]))
-			kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]),
-					   rd_kafka_ConfigEntry_value(entries[i]),
-					   rd_kafka_ConfigEntry_source(entries[i]) !=
-						   RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
+	for (i = 0; i < count; i++) {
+		rd_kafka_ConfigSource_t origin = rd_kafka_ConfigEntry_source(entries[i]);
+		const char *value = rd_kafka_ConfigEntry_value(entries[i]);
+		struct kb_config *config;
+
+		if (!value)
+			continue;
+		config = kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]),
+					    value,
+					    origin != RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
+		config->is_unset = origin == RD_KAFKA_CONFIG_SOURCE_DEFAULT_CONFIG;
+	}
 }
 
 static void ask_configs(struct kb_source *source, struct kb_source_survey *survey)

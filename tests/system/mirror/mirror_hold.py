@@ -8,8 +8,8 @@ import follow_lib
 from device_lib import kbroker, topic
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, Forwarder, hub, link, processes, run_with_hub, values
-from hold_lib import (GROUPS, MAX, OFTEN, SHORT, age, backdate, checked, commit, options, positions,
-                      reaches, starts)
+from hold_lib import (DAY, GROUPS, MAX, OFTEN, SHORT, age, backdate, checked, commit, options,
+                      positions, reaches, starts)
 from tap import equal, say
 from waits import comes_true
 
@@ -23,7 +23,7 @@ def settled(name):
 
 def forwarding():
     topic("edge", 1, *SHORT, f"{GROUPS}=__mirror:up", f"{MAX}=7d")
-    topic("plain")
+    topic("plain", 1, "retention.ms=7d")
     age("edge", 2, 2)
     age("plain", 0)
     equal("a mirror that has never run keeps all records", settled("edge"), [0])
@@ -31,7 +31,8 @@ def forwarding():
     mirror.soon("it forwards them", lambda: len(values("edge")) == 2 and values("plain"))
     equal("and then retention deletes them", reaches("edge", [2]), [2])
     say("retention.hold" not in hub("topic", "describe", "edge"), "the target does not get the hold")
-    say("plain" not in kbroker("group", "describe", "__mirror:up"), "only topics that name the mirror are in its group")
+    say("plain" not in kbroker("group", "describe", "__mirror:up"),
+        "another topic with a retention time is not in its group")
     link(False)
     age("edge", 2, 2)
     mirror.soon("with the link down, the mirror falls behind", lambda: mirror.part("edge").get("end_offset") == 4)
@@ -39,6 +40,57 @@ def forwarding():
     link(True)
     mirror.soon("they arrive once the link is back", lambda: mirror.part("edge").get("position") == 4)
     equal("a mirror that ends commits its position", (mirror.stop(), reaches("edge", [4])), (0, [4]))
+
+
+def by_default():
+    group = "__mirror:all"
+    for name in "first", "second", "third":
+        topic(name, 1, SHORT[0])
+    link(False)
+    mirror = Forwarder("all", "first", "second", "third")
+    mirror.soon("without a retention time or a link, a mirror stores its positions",
+                lambda: positions(group) == [0] * 3)
+    age("first", 40 * DAY, 40 * DAY)
+    mirror.soon("it falls behind", lambda: mirror.part("first").get("end_offset") == 2)
+    equal("its records stay, and are not at risk",
+          (settled("first"), mirror.part("first")["at_risk_records"]), ([0], 0))
+    link(True)
+    mirror.soon("they arrive", lambda: mirror.part("first").get("position") == 2)
+    kbroker("topic", "alter", "third", *options("retention.ms=1d"))
+    mirror.soon("a retention time ends a position", lambda: len(positions(group)) == 2)
+    equal("forwarded records expire", (mirror.stop(), reaches("first", [2])), (0, [2]))
+    mirror = Forwarder("all", "first")
+    mirror.soon("a topic that is left out loses its position", lambda: positions(group) == [2])
+    mirror.stop()
+    kbroker("mirror", "delete", "all")
+    equal("a deleted mirror leaves no group", positions(group), None)
+
+
+def copied_default():
+    def is_set(name):
+        return "retention.ms=" in here.run("topic", "describe", name)
+
+    there.create("open", 1)
+    there.create("week", 1, "retention.ms=7d")
+    mirror = Mirror(here, "copy", "--from", TARGET, "open", "week", "--name", "copy")
+    processes.append(mirror.process)
+    say(comes_true(lambda: here.ranges("open") and not is_set("open")),
+        "a following mirror sets no retention time that the source lacks", mirror.log())
+    say(comes_true(lambda: here.config("week", "retention.ms") == "604800000") and is_set("week"),
+        "but sets the same time if the source does")
+    mirror.stop()
+    here.run("mirror", "--from", TARGET, "open", "week", "--name", "copy", "--save")
+    here.run("mirror", "promote", "open")
+    say(not is_set("open"), "a promotion sets none either")
+    here.run("broker", "alter", *options("log.retention.hours=1"))
+    there.create("short", 1)
+    mirror = Mirror(here, "short", "--from", TARGET, "short", "--name", "short")
+    processes.append(mirror.process)
+    say(comes_true(lambda: here.ranges("short") and
+                   here.config("short", "retention.ms") == "604800000"),
+        "the local broker's time does not replace the source's default", mirror.log())
+    mirror.stop()
+    here.run("broker", "alter", "--delete-config", "log.retention.hours")
 
 
 def local_holds():
@@ -101,6 +153,8 @@ def main():
     kbroker("broker", "alter", *options(OFTEN, "offsets.topic.num.partitions=1"))
     topic("zz", 1, *SHORT, f"{GROUPS}=zz")
     forwarding()
+    by_default()
+    copied_default()
     following()
 
 

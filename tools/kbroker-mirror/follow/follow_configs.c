@@ -17,7 +17,8 @@ static uint64_t hash_configs(uint64_t hash, const struct kb_config_list *configs
 	for (i = 0; i < configs->count; i++) {
 		const struct kb_config *config = &configs->list[i];
 
-		hash = kb_hash(hash + config->is_default, config->value, config->value ? strlen(config->value) : 0);
+		hash = kb_hash(hash + config->is_default + config->is_unset, config->value,
+			       config->value ? strlen(config->value) : 0);
 	}
 	return hash;
 }

@@ -83,7 +83,9 @@ struct kb_forward_position {
  * @count: number of @parts
  * @gone: it was deleted
  * @is_mirror: its records come from another broker, or a backup
- * @held: its retention.hold.groups names this mirror
+ * @held: it has no retention time, or its retention.hold.groups names this mirror
+ * @unlimited: it has no retention time, and keeps the records until they are forwarded
+ * @to_kbroker: the target is a kbroker
  * @retention_ms: the age at which records that are not forwarded are removed; -1 if retention removes nothing by time
  * @retention_bytes: its retention.bytes; -1 if retention removes nothing by size
  * @configs: the configs that a mirror copies
@@ -111,6 +113,8 @@ struct kb_forward_topic {
 	bool gone;
 	bool is_mirror;
 	bool held;
+	bool unlimited;
+	bool to_kbroker;
 	int64_t retention_ms;
 	int64_t retention_bytes;
 	struct kb_config_list configs;
@@ -208,8 +212,11 @@ struct kb_forward_part {
  * @configs_ms: when their configs were read
  * @hints: the positions cached in a local file, by key; used until the target's positions have been read
  * @saved_ms: when the local file was written
- * @group: the local consumer group that has the positions in topics with retention.hold.groups
- * @released_ms: when these positions were last committed
+ * @group: the local consumer group that has the positions in the topics that are held
+ * @by_position: that group holds the records of topics without a retention time
+ * @pruned: that group has no positions in other topics
+ * @pruned_ms: when that was last checked
+ * @released_ms: when the positions were last committed
  * @released_hash: hash of these positions; 0 if the commit has failed
  * @losses: the lines not yet written to the loss file, or NULL
  * @epoll: wakes the link when a device has records
@@ -239,6 +246,9 @@ struct kb_forward {
 	json_t *hints;
 	int64_t saved_ms;
 	char *group;
+	bool by_position;
+	bool pruned;
+	int64_t pruned_ms;
 	int64_t released_ms;
 	uint64_t released_hash;
 	char *losses;

@@ -96,19 +96,34 @@ void kb_forward_drop_topics(struct kb_forward *fwd, bool all)
 	}
 }
 
+static bool is_unset(const struct kb_config_list *configs)
+{
+	const struct kb_config *retention = kb_config_list_find(configs, "retention.ms");
+
+	return retention && retention->is_unset;
+}
+
 static void read_configs(struct kb_forward *fwd, struct kb_forward_topic *topic, struct kb_topic *local)
 {
 	const struct kb_config_list *configs = &local->configs;
+	const char *max_ms;
+	bool listed, held;
 	size_t i;
 
 	if (kb_topic_load_configs(&fwd->nl, local))
 		return;
 	topic->is_mirror = kb_topic_mirror_source(local);
 	topic->retention_ms = kb_configs_retention_ms(configs);
-	topic->held = kb_hold_names(kb_configs_value(configs, KB_CONFIG_HOLD_GROUPS, NULL), fwd->group);
-	if (topic->held)
-		topic->retention_ms =
-			kb_hold_retention_ms(topic->retention_ms, kb_configs_value(configs, KB_CONFIG_HOLD_MAX, NULL));
+	listed = kb_hold_names(kb_configs_value(configs, KB_CONFIG_HOLD_GROUPS, NULL), fwd->group);
+	max_ms = listed ? kb_configs_value(configs, KB_CONFIG_HOLD_MAX, NULL) : NULL;
+	held = listed || (topic->retention_ms >= 0 && is_unset(configs));
+	fwd->pruned &= held || !topic->held;
+	topic->held = held;
+	topic->unlimited = held && is_unset(configs) && !max_ms && fwd->by_position;
+	if (topic->unlimited)
+		topic->retention_ms = -1;
+	else if (listed)
+		topic->retention_ms = kb_hold_retention_ms(topic->retention_ms, max_ms);
 	topic->retention_bytes =
 		kb_configs_policy_has(configs, "delete") ? kb_configs_number(configs, "retention.bytes", -1) : -1;
 	kb_config_list_free(&topic->configs);
@@ -150,8 +165,10 @@ static void take_catalog(struct kb_forward *fwd, const struct kb_catalog *catalo
 			add_topic(fwd, &catalog->list[i]);
 	free(known);
 	configs_due = !fwd->configs_ms || kb_mono_ms() - fwd->configs_ms >= CONFIGS_MS;
-	if (configs_due)
+	if (configs_due) {
 		fwd->configs_ms = kb_mono_ms();
+		fwd->by_position = kb_positions_hold(&fwd->nl, NULL);
+	}
 	kb_forward_each_topic(topic, fwd) {
 		if (topic->gone)
 			continue;

@@ -235,8 +235,10 @@ static char *ask_retention(struct kb_session *session, struct kb_forward_topic *
 			topic->target, rd_kafka_err2str(err));
 	topic->has_answer |= !err || is_refusal(err);
 	/* If the target does not answer this time, its last answer holds. */
-	if (configs.count)
+	if (configs.count) {
 		topic->target_retention_ms = kb_configs_retention_ms(&configs);
+		topic->to_kbroker = kb_config_list_find(&configs, "flush.policy");
+	}
 	if (strcmp(kb_configs_value(&configs, "message.timestamp.type", "CreateTime"), "CreateTime"))
 		topic->target_retention_ms = -1;
 	kb_config_list_free(&configs);
@@ -331,12 +333,14 @@ bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topi
 bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_message *record)
 {
 	struct kb_forward_topic *topic = part->topic;
+	/* Unlike Kafka, a kbroker counts from the arrival, so it keeps what was held for long. */
+	int64_t local_ms = topic->unlimited && topic->to_kbroker ? WEEK_MS : topic->retention_ms;
 	int64_t age_ms;
 
 	if (topic->target_retention_ms < 0 || record->timestamp <= 0)
 		return false;
 	age_ms = kb_now_ms() - record->timestamp;
-	if (age_ms <= topic->target_retention_ms || (topic->retention_ms >= 0 && age_ms > topic->retention_ms))
+	if (age_ms <= topic->target_retention_ms || (local_ms >= 0 && age_ms > local_ms))
 		return false;
 	kb_forward_stop(part, RETRY_MS, "the target would remove the record at offset %" PRId64
 			" immediately, because it is older than retention.ms of the target's topic; "

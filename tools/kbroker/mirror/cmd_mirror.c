@@ -9,6 +9,8 @@
 #include "cli/served.h"
 #include "kbroker.h"
 #include "kernel/device.h"
+#include "kernel/hold.h"
+#include "kernel/objects.h"
 #include "program.h"
 #include "status.h"
 #include "transfer/catalog.h"
@@ -209,6 +211,41 @@ static int remove_file(char *path, bool *found)
 	return ret;
 }
 
+static bool has_forwarded(const char *name)
+{
+	char *path = kb_mirror_state_path(name, "positions");
+	bool found = !access(path, F_OK);
+
+	free(path);
+	return found;
+}
+
+/* The group of a forwarding mirror would keep its records for ever. */
+static int delete_positions(const char *name)
+{
+	char *group = kb_asprintf(KB_HOLD_MIRROR "%s", name);
+	char *hint = kb_asprintf("once the broker runs, use 'kbroker group delete %s'", group);
+	struct kb_nl nl;
+	int ret = kb_nl_connect(&nl);
+	struct nl_msg *msg;
+	uint32_t op = 0;
+
+	if (ret) {
+		ret = kb_fail(-ret, hint, "deleted mirror %s, but not its positions", name);
+	} else {
+		msg = kb_request(&nl, KBROKER_CMD_GROUP_DEL, 0);
+		kb_put_text(msg, KBROKER_A_GROUP_NAME, group);
+		ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
+		ret = ret == -ENOENT ? KB_OK :
+		      kb_op_result(&nl, ret, op, hint, "deleted mirror %s, but not its positions",
+				   name);
+		kb_nl_close(&nl);
+	}
+	free(hint);
+	free(group);
+	return ret;
+}
+
 static int cmd_delete(int argc, char **argv)
 {
 	static const char *const suffixes[] = {
@@ -217,7 +254,7 @@ static int cmd_delete(int argc, char **argv)
 	struct kb_mirror_publisher *publisher;
 	int ret = kb_mirror_check_name(argv[0]), err;
 	struct kb_mirrors mirrors;
-	bool found;
+	bool found, forwarded;
 	size_t i;
 
 	(void)argc;
@@ -234,9 +271,12 @@ static int cmd_delete(int argc, char **argv)
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s",
 			       argv[0], strerror(-err));
+	forwarded = has_forwarded(argv[0]);
 	ret = remove_file(kb_mirror_conf_path(argv[0]), &found);
 	for (i = 0; !ret && i < ARRAY_SIZE(suffixes); i++)
 		ret = remove_file(kb_mirror_state_path(argv[0], suffixes[i]), &found);
+	if (!ret && forwarded)
+		ret = delete_positions(argv[0]);
 	kb_mirror_status_close(publisher, true);
 	return ret || found ? ret : kb_fail(ENOENT, HINT_LIST, "there is no mirror '%s'", argv[0]);
 }

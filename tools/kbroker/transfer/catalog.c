@@ -19,7 +19,8 @@ const struct kb_config *kb_config_list_find(const struct kb_config_list *configs
 	return NULL;
 }
 
-void kb_config_list_put(struct kb_config_list *configs, const char *name, const char *value, bool is_default)
+struct kb_config *kb_config_list_put(struct kb_config_list *configs, const char *name,
+				     const char *value, bool is_default)
 {
 	struct kb_config *config = (struct kb_config *)kb_config_list_find(configs, name);
 	char *copy = value ? kb_strdup(value) : NULL;
@@ -32,6 +33,8 @@ void kb_config_list_put(struct kb_config_list *configs, const char *name, const 
 	free(config->value);
 	config->value = copy;
 	config->is_default = is_default;
+	config->is_unset = false;
+	return config;
 }
 
 void kb_config_list_free(struct kb_config_list *configs)
@@ -116,11 +119,15 @@ void kb_catalog_free(struct kb_catalog *catalog)
 	*catalog = (struct kb_catalog) { 0 };
 }
 
-static void take_config(const struct kb_nl_msg *msg, void *configs)
+static void take_config(const struct kb_nl_msg *msg, void *arg)
 {
-	kb_config_list_put(configs, kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]),
-			   kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]),
-			   kb_attr_u8(msg->attrs[KBROKER_A_CONFIG_ENTRY_SOURCE]) != KBROKER_CONFIG_SOURCE_TOPIC);
+	uint8_t source = kb_attr_u8(msg->attrs[KBROKER_A_CONFIG_ENTRY_SOURCE]);
+	struct kb_config *config;
+
+	config = kb_config_list_put(arg, kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]),
+				    kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]),
+				    source != KBROKER_CONFIG_SOURCE_TOPIC);
+	config->is_unset = source == KBROKER_CONFIG_SOURCE_DEFAULT;
 }
 
 int kb_topic_load_configs(struct kb_nl *nl, struct kb_topic *topic)

@@ -22,11 +22,13 @@
  * @name: its name
  * @value: its value; NULL in a change: reset it to the default
  * @is_default: the topic does not set it
+ * @is_unset: nor does its broker; known only for configs that were read from a broker
  */
 struct kb_config {
 	char *name;
 	char *value;
 	bool is_default;
+	bool is_unset;
 };
 
 struct kb_config_list {
@@ -34,8 +36,9 @@ struct kb_config_list {
 	size_t count;
 };
 
-/** kb_config_list_put() - add a copy, or replace the config of that name */
-void kb_config_list_put(struct kb_config_list *configs, const char *name, const char *value, bool is_default);
+/** kb_config_list_put() - add a copy, or replace the config of that name; returns the entry */
+struct kb_config *kb_config_list_put(struct kb_config_list *configs, const char *name,
+				     const char *value, bool is_default);
 /** kb_config_list_find() - the config @name, or NULL */
 const struct kb_config *kb_config_list_find(const struct kb_config_list *configs, const char *name);
 void kb_config_list_free(struct kb_config_list *configs);
