@@ -201,6 +201,12 @@ def restore_elsewhere(wanted):
     equal("prune keeps the newest of each broker", [name.split("-")[0] for name in
                                                     as_json("backup", "prune", PLACE, "--keep", "1", "--origin", "all")["kept"]], ["3", "4"])
     ends_with("and they are whole", 0, ("backup", "verify", PLACE))
+    for name, configs in ("same", ()), ("longer", ("log.retention.ms=-1",)):
+        fresh_broker(AUTHORIZER, *configs)
+        for what in "a topic is restored", "and is recognized afterwards":
+            ends_with(what, 0, ("restore", f"{PLACE}-again", "timed"))
+        say("retention.ms=" not in kbroker("topic", "describe", "timed"),
+            f"a restore sets no retention time if the broker's is the {name} one")
 
 
 def main():

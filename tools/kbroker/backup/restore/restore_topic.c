@@ -40,6 +40,16 @@ static int32_t choose_replicas(const struct kb_restoring *r, const struct kb_sav
 	return can_place(r, saved, replicas) ? replicas : r->broker_info.brokers;
 }
 
+/* Nobody has chosen the default of seven days, so it does not shorten this broker's retention. */
+static bool is_outlasted(const struct kb_restoring *r, const struct kb_config *retention)
+{
+	const struct kb_config *here = kb_config_list_find(&r->broker_info.configs,
+							   "log.retention.ms");
+
+	return here && retention->is_default && !strcmp(retention->value, KB_RETENTION_DEFAULT) &&
+	       (atoll(here->value) < 0 || atoll(here->value) > atoll(retention->value));
+}
+
 /* Does the config mean nothing here? Lists of throttled replicas name the old brokers. */
 static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_target *target,
 		       const struct kb_config *config)
@@ -48,6 +58,8 @@ static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_tar
 		return config->is_default || target->replicas != target->saved->topic.replication_factor;
 	if (!strcmp(config->name, KB_CONFIG_MIRROR))
 		return !*config->value || strcmp(target->name, target->saved->topic.name) || r->until != KB_UNTIL_NONE;
+	if (!strcmp(config->name, "retention.ms"))
+		return is_outlasted(r, config);
 	/* Only a topic that is attached gets its tier id (restore_tier.c). */
 	if (!strcmp(config->name, KB_CONFIG_TIER_ID))
 		return true;
