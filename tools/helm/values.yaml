@@ -37,7 +37,7 @@ topics: []
 #    partitions: 6
 #    replicationFactor: 3
 #    config:
-#      retention.ms: 604800000
+#      retention.bytes: 1073741824
 
 # A Secret of your own, with the keys cluster-token, web-token and, for SASL, admin-password.
 # Without it the chart generates them once. Tools that only render the chart must set this.
