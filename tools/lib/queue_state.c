@@ -79,6 +79,7 @@ static void add_partition(struct kbl_queue_state *state, const struct kbroker_qu
 	memcpy(figures, queue->figures, sizeof(figures));
 	withheld = why_withheld(figures);
 	state->flags = queue->flags;
+	state->in_transaction |= FIGURE(LOG_ERROR) == EINPROGRESS;
 	state->unfinished |= FIGURE(WAITING) || FIGURE(WORKING) || FIGURE(DELAYED) ||
 			     FIGURE(FAILED);
 	if (kbl_queue_problem(figures, queue->dead_error, problem)) {

@@ -16,6 +16,7 @@
  * @unfinished: there are unfinished jobs, or that is not known
  * @available: a worker could take a job now
  * @withheld: jobs may be kept from the workers for a short time, as while a leader changes
+ * @in_transaction: an open transaction holds the next retry of a partition
  * @partition: the first partition that is stuck, or -1; later ones were not looked at
  * @problem: why that partition is stuck, or else why jobs are withheld, or ""
  */
@@ -24,6 +25,7 @@ struct kbl_queue_state {
 	bool unfinished;
 	bool available;
 	bool withheld;
+	bool in_transaction;
 	int32_t partition;
 	char problem[KBL_QUEUE_PROBLEM_SIZE];
 };

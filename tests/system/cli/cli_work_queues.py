@@ -169,4 +169,20 @@ def contained(name):
     equal("it says nothing about its group", ends("--idle works there", worker, 0), "")
 
 
-run_parts(priorities, later, reasons, retries, created, dropping, stuck, paused, retention, outlasting, throttled, contained)
+def contained_idle(name):
+    def idle(*command):
+        return subprocess.Popen(["unshare", "--net", "kbroker", "work", name, "--group", name,
+                                 "--idle", "500ms", *command], stderr=subprocess.PIPE, text=True)
+
+    configure(name, "share.paused=true", DEAD + "topic.name=absent",
+              DEAD + "auto.create.topics.enable=false")
+    ends("with only the devices, a paused group without jobs is done", idle("true"), 0)
+    put(name, b"exit 65")
+    ends("with jobs --idle fails there, too", idle("true"), 1, "is paused, and has not finished")
+    configure(name, "share.paused=false")
+    ends("and so it does if the queue is stuck", idle("sh"), 1, "is stuck, and has not finished",
+         "cannot write dead letters to absent")
+
+
+run_parts(priorities, later, reasons, retries, created, dropping, stuck, paused, retention, outlasting, throttled, contained,
+          contained_idle)

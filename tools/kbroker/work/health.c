@@ -8,6 +8,7 @@
 
 #include "groups/queue.h"
 #include "kernel/hold.h"
+#include "queue_state.h"
 #include "work/health.h"
 
 /* Most trouble shows at once, so the pause between two looks begins short, and doubles. */
@@ -194,6 +195,7 @@ static bool finish(struct kb_health *health, int timeout_ms)
 		return true;
 	if (!kb_look_wait(look, timeout_ms))
 		return false;
+	health->blind = look->blind;
 	health->err = look->blind ? 0 : look->err;
 	for (i = 0; i < look->count; i++)
 		health->topics[i].available = false;
@@ -275,10 +277,37 @@ int kb_health_fd(const struct kb_health *health)
 	return health->look ? health->look->done : -1;
 }
 
+/* A device tells less than netlink, but enough for --idle. Returns 0 or a negative errno. */
+static int ask_device(struct kb_topic_health *told, const struct kb_work_queue *queue)
+{
+	struct kbl_queue_state state;
+	int err = kbl_queue_look(kbroker_worker_fd(queue->worker), &state);
+
+	if (err)
+		return err;
+	told->blocked = NULL;
+	told->available = state.available || state.withheld;
+	if (state.unfinished && state.flags & KBROKER_QUEUE_PAUSED) {
+		told->blocked = "is paused";
+	} else if (state.unfinished && state.partition >= 0) {
+		told->blocked = "is stuck";
+		kb_warn("the queue is stuck in partition %s/%" PRId32 ": %s", queue->dev.topic,
+			state.partition, state.problem);
+	} else if (state.in_transaction) {
+		told->blocked = "is waiting for an open transaction";
+	}
+	return 0;
+}
+
 void kb_health_look_idle(struct kb_health *health)
 {
+	const struct kb_work_queues *queues = health->queues;
+
 	if (!look_now(health, PATIENT_MS))
 		health->err = -ETIMEDOUT;
+	for (int i = 0; health->blind && !health->err && i < queues->count; i++)
+		if (queues->list[i].worker)
+			health->err = ask_device(&health->topics[i], &queues->list[i]);
 }
 
 int kb_health_check_idle(const struct kb_health *health, const char **available)

@@ -35,6 +35,7 @@ struct kb_topic_health {
  * @look_at: when the next one begins
  * @pause_ms: the time from that one to the one after it
  * @err: the error of the last look, unless this process cannot look at all
+ * @blind: this process cannot look, as in a container that has only the devices
  * @is_new: the group did not exist before this worker, which is yet to be said
  * @paused: the group is paused
  * @topics: the entry of each queue
@@ -45,6 +46,7 @@ struct kb_health {
 	int64_t look_at;
 	int64_t pause_ms;
 	int err;
+	bool blind;
 	bool is_new;
 	bool paused;
 	struct kb_topic_health topics[KB_WORK_TOPICS_MAX];
