@@ -102,6 +102,11 @@ static bool kbr_replica_led_recently(struct kbr_partition *part)
 	return led;
 }
 
+bool kbr_replica_may_be_behind(struct kbr_partition *part)
+{
+	return part->replicas && !(kbr_replica_leads(part) && kbr_replica_led_recently(part));
+}
+
 bool kbr_replica_may_be_cut_off(const struct kbr_partition *part)
 {
 	const struct kbr_cluster *cluster = kbr_cluster_of(part->topic->broker);

@@ -45,6 +45,8 @@ bool kbr_replica_count_fetch_locked(struct kbr_replicas *reps,
  * Return: @err, or -EREMOTE if it is a gap in the sequence and there is no proof; -EINTR.
  */
 int kbr_replica_confirm_gap(struct kbr_partition *part, const struct kbr_produce *p, int err);
+/** kbr_replica_may_be_behind() - may another replica have records that this one lacks? */
+bool kbr_replica_may_be_behind(struct kbr_partition *part);
 /** kbr_replica_may_be_cut_off() - has this broker of a cluster lost its controller? Any context */
 bool kbr_replica_may_be_cut_off(const struct kbr_partition *part);
 

@@ -7,6 +7,7 @@
 #include <linux/string.h>
 
 #include "broker/cluster.h"
+#include "broker/cluster_internal.h"
 #include "broker/replica.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
@@ -24,6 +25,7 @@ static const u8 kbr_near_topic_id[16] = "a topic's own id";
  * @part: its partition
  * @state: as the controller told it last
  * @why: of refusals
+ * @no_epoch: the consumer does not know leader epochs
  */
 struct kbr_near_test {
 	struct kbr_test_server *ts;
@@ -31,6 +33,7 @@ struct kbr_near_test {
 	struct kbr_partition *part;
 	struct kbr_replica_state state;
 	struct kbr_refusal why;
+	bool no_epoch;
 };
 
 static void kbr_near_peer(struct kbr_near_test *nt, s32 id, s64 epoch, const char *rack, bool fenced)
@@ -186,7 +189,7 @@ static void kbr_near_fetch(struct kbr_near_test *nt, s16 version, s64 offset, co
 	kbr_put_string(w, "t");
 	kbr_put_count(w, 1);
 	kbr_put_s32(w, 0);
-	kbr_put_s32(w, -1);
+	kbr_put_s32(w, nt->no_epoch ? -1 : nt->state.leader_epoch);
 	kbr_put_s64(w, offset);
 	if (version >= 12)
 		kbr_put_s32(w, -1);
@@ -293,6 +296,43 @@ static void kbr_near_test_follower(struct kunit *test)
 	kbr_near_end(&nt);
 }
 
+static void kbr_near_caught_up(struct kbr_near_test *nt, s64 at_ms)
+{
+	struct kbr_replicas *reps = nt->part->replicas;
+	unsigned int i;
+
+	spin_lock(&reps->lock);
+	for (i = 0; i < reps->followers; i++)
+		reps->progress[i].caught_up_ms = at_ms;
+	spin_unlock(&reps->lock);
+}
+
+/* A consumer without leader epochs may have read from a successor, and must not reset. */
+static void kbr_near_test_deposed(struct kunit *test)
+{
+	struct kbr_near_test nt;
+	struct kbr_near_got got;
+
+	kbr_near_begin(test, &nt);
+	nt.no_epoch = true;
+	kbr_near_fill(&nt, 3);
+	/* Neither the controller nor the followers have shown a sign of life for long. */
+	WRITE_ONCE(nt.ts->server.broker->cluster->confirmed_ms, 0);
+	kbr_near_caught_up(&nt, kbr_clock_mono_ms() - 60000);
+	kbr_near_fetch(&nt, 11, 4, "", KBR_TEST_LONG_MS, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 6);
+	kbr_near_fetch(&nt, 11, 3, "", 1, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 0);
+	kbr_near_caught_up(&nt, kbr_clock_mono_ms() + 60000);
+	kbr_near_fetch(&nt, 11, 4, "", KBR_TEST_LONG_MS, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 1);
+	/* It has learned of its successor, but the consumer still takes it for the leader. */
+	kbr_near_lead(&nt, 2);
+	kbr_near_fetch(&nt, 11, 4, "", KBR_TEST_LONG_MS, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 6);
+	kbr_near_end(&nt);
+}
+
 static s16 kbr_near_latest(struct kbr_near_test *nt, s16 version, s64 timestamp, s64 *offset)
 {
 	struct kbr_test_request *tr = kbr_test_request(nt->ts, KBR_API_LIST_OFFSETS, version);
@@ -350,6 +390,7 @@ static struct kunit_case kbr_near_cases[] = {
 	KUNIT_CASE(kbr_near_test_choice),
 	KUNIT_CASE(kbr_near_test_fetch),
 	KUNIT_CASE(kbr_near_test_follower),
+	KUNIT_CASE(kbr_near_test_deposed),
 	KUNIT_CASE(kbr_near_test_latest),
 	{}
 };

@@ -121,6 +121,10 @@ static int kbr_fetch_check(struct kbr_request *req, struct kbr_fetch_part *fp)
 
 	if (!err && req->header.version < 11)
 		err = kbr_replica_check_leader(fp->part);
+	/* Without epochs, a client takes OFFSET_OUT_OF_RANGE from a former leader for the truth. */
+	if (!err && fp->leader_epoch < 0 && !kbr_fetch_is_peer(req) &&
+	    fp->offset > kbr_log_end(&fp->part->log) && kbr_replica_may_be_behind(fp->part))
+		err = -EREMOTE;
 	return err ?: kbr_fetch_check_last(fp);
 }
 
