@@ -7,11 +7,13 @@ import shutil
 import socket
 import subprocess
 
-from backup_lib import (PLACE, as_json, call, edit_manifest, ends_with, fresh_broker, manifests,
-                        now_ms, write)
+from backup_lib import (PLACE, as_json, call, contents, edit_manifest, ends_with, fresh_broker,
+                        manifests, now_ms, write)
 from clock_lib import DAY, later
-from device_lib import DEV, DIR, LINES, kbroker, open_, run, topic, txn_begin, txn_commit
+from device_lib import (DEV, DIR, LINES, RECORD, kbroker, open_, record, run, topic, txn_begin,
+                        txn_commit)
 from tap import equal, say
+from waits import comes_true
 
 NOTES = "/var/lib/kbroker-backup/kbroker"
 COPIES = f"{PLACE}-copies"
@@ -217,9 +219,23 @@ def transaction():
           "other result ")
 
 
+def tombstones():
+    fresh_broker("log.cleaner.backoff.ms=50", "log.flush.offset.checkpoint.interval.ms=200")
+    keys = topic("keys", 1, "cleanup.policy=compact", "segment.bytes=16384",
+                 "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=0")
+    write(keys, RECORD, *(record(b"%01000d" % n, key=b"k%d" % (n % 5)) for n in range(60)))
+    say(comes_true(lambda: len(contents(keys)) < 40), "a topic is compacted")
+    ends_with("a backup that may have missed tombstones is partial", 1, ("backup", PLACE),
+              "tombstones of keys partition 0", "delete.retention.ms")
+    ends_with("the next one does not take it over", 1, ("backup", PLACE), "tombstones of keys")
+    kbroker("topic", "alter", "keys", "--config", "delete.retention.ms=1d")
+    ends_with("a longer time makes it complete", 0, ("backup", PLACE))
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock, clone, lacking, moved, encrypted, missing, unmounted, twins, transaction):
+    for part in (clock, clone, lacking, moved, encrypted, missing, unmounted, twins, transaction,
+                 tombstones):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

@@ -200,13 +200,13 @@ static void warn_of_losses(struct copying *c, const struct reader *r)
 							 r->new_from,
 							 start - 1, r->saved->topic.name,
 							 r->index));
-	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) && kb_mono_ms() - r->began_ms > kept_ms)
+	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) &&
+	    kb_mono_ms() - r->began_ms >= kept_ms)
 		kb_workers_say(&c->workers,
-			       kb_warn_hint("increase delete.retention.ms, and make another backup with --full",
-					    "reading %s partition %" PRId32
-					    " took longer than its delete.retention.ms; "
-					    "the backup can have keys that were deleted meanwhile",
-					    r->saved->topic.name, r->index));
+			       kb_saving_lacks(&r->saved->lacks,
+					       "any tombstones of %s partition %" PRId32
+					       " that expired while it was read, so deleted keys can return; raise the topic's delete.retention.ms",
+					       r->saved->topic.name, r->index));
 }
 
 /* ---- writing ---- */
@@ -335,8 +335,8 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 
 	if (c->saving->full || !old || !old->count || old->runs[old->count - 1].end <= r->part->start)
 		return 0;
-	/* An increment would lack the tombstones that have expired since. */
-	if (compacted && old->end != r->part->end)
+	/* An increment would lack the tombstones that have expired, or that were missed. */
+	if (compacted && (old->end != r->part->end || r->work->previous.lacks))
 		return 0;
 	/* The previous backup has left records in the tier that this one copies. */
 	if (kb_partition_refers(old) && old->start > r->part->start)
