@@ -19,7 +19,25 @@
 /* Room for two lengths, with what kbr_varint_write() may overwrite */
 #define HEADER_EXTRA	32
 
-static bool encode_headers(struct kb_headers *buf, const rd_kafka_message_t *msg, struct kbr_record *rec)
+/*
+ * librdkafka does not tell the length of a name, which can contain a zero byte. But it does not
+ * find such a header by the start of its name, so it then finds fewer than it lists.
+ */
+static bool is_whole(const rd_kafka_headers_t *headers, const char *name, const void *value)
+{
+	size_t count = 0, size;
+	const char *other;
+
+	/* This spares the search for most headers. */
+	if (value == name + strlen(name) + 1)
+		return true;
+	for (size_t i = 0; !rd_kafka_header_get_all(headers, i, &other, &value, &size); i++)
+		count += !strcmp(name, other);
+	return !rd_kafka_header_get(headers, count - 1, name, &value, &size);
+}
+
+static const char *encode_headers(struct kb_headers *buf, const rd_kafka_message_t *msg,
+				  struct kbr_record *rec)
 {
 	rd_kafka_headers_t *headers;
 	rd_kafka_resp_err_t err = rd_kafka_message_headers(msg, &headers);
@@ -28,11 +46,13 @@ static bool encode_headers(struct kb_headers *buf, const rd_kafka_message_t *msg
 	const char *name;
 
 	if (err)
-		return err == RD_KAFKA_RESP_ERR__NOENT;
+		return err == RD_KAFKA_RESP_ERR__NOENT ? NULL : "its headers are malformed";
 	for (; !rd_kafka_header_get_all(headers, rec->headers_count, &name, &value, &size); rec->headers_count++) {
 		size_t name_len = strlen(name);
 		uint8_t *at;
 
+		if (!is_whole(headers, name, value))
+			return "the name of one of its headers has a zero byte";
 		if (len + name_len + size + HEADER_EXTRA > buf->room) {
 			buf->room = 2 * (len + name_len + size + HEADER_EXTRA);
 			buf->bytes = kb_realloc(buf->bytes, buf->room);
@@ -45,11 +65,11 @@ static bool encode_headers(struct kb_headers *buf, const rd_kafka_message_t *msg
 	}
 	rec->headers = buf->bytes;
 	rec->headers_len = len;
-	return true;
+	return NULL;
 }
 
-bool kb_record_from(struct kb_headers *headers, const rd_kafka_message_t *msg, struct kbr_record *rec,
-		    bool *append_time)
+const char *kb_record_from(struct kb_headers *headers, const rd_kafka_message_t *msg,
+			   struct kbr_record *rec, bool *append_time)
 {
 	rd_kafka_timestamp_type_t type;
 

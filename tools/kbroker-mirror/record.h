@@ -15,10 +15,10 @@ struct kb_headers {
 /**
  * kb_record_from() - convert librdkafka's message @msg to @rec, with @headers as the buffer for the encoded headers
  *
- * Return: false if the headers are malformed.
+ * Return: NULL, or why the record cannot be converted unchanged.
  */
-bool kb_record_from(struct kb_headers *headers, const rd_kafka_message_t *msg, struct kbr_record *rec,
-		    bool *append_time);
+const char *kb_record_from(struct kb_headers *headers, const rd_kafka_message_t *msg,
+			   struct kbr_record *rec, bool *append_time);
 uint64_t kb_record_hash(const struct kbr_record *rec);
 
 /**

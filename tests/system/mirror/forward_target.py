@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import follow_lib
-from device_lib import RECORD, open_, record
+from device_lib import RECORD, open_, record, records_of
 from follow_lib import Side
 from forward_lib import PROXY, TARGET, Forwarder, Proxy, run_with_hub, values
 from tap import equal, say
@@ -69,6 +69,24 @@ def losses(mirror):
     mirror.stop()
 
 
+def timestamp_zero():
+    here.create("z.zero", 1, "retention.ms=-1")
+    fd = open_(f"{here.dev}/z.zero/0", os.O_WRONLY, RECORD)
+    os.write(fd, record(b"first", headers=((b"a\0b", b"1"),)))
+    os.write(fd, record(b"zero", timestamp=0))
+    os.close(fd)
+    mirror = Forwarder("zero", "z.*", "--id", "zero")
+    stops(mirror, "a partition stops before a timestamp that would be replaced", "z.zero",
+          "offset 1 has the timestamp 0")
+    mirror.soon("the record before it arrives", lambda: values("z.zero") == [b"first"])
+    equal("with the whole name of its header", *(
+        records_of(f"{side.dev}/z.zero/0")[0]["headers"] for side in (there, here)))
+    there.run("topic", "alter", "z.zero", "--config", "message.timestamp.type=LogAppendTime")
+    mirror.soon("it goes on when the target sets all timestamps",
+                lambda: values("z.zero") == [b"first", b"zero"])
+    mirror.stop()
+
+
 def unknown_retention():
     for topic in "u.failing", "u.hidden":
         here.create(topic, 1, "retention.ms=-1")
@@ -101,6 +119,7 @@ def denied():
 
 def main():
     losses(configs())
+    timestamp_zero()
     unknown_retention()
     denied()
 

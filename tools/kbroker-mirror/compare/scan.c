@@ -81,8 +81,8 @@ static void take_record(struct run *run, struct slot *slot, const rd_kafka_messa
 	struct kbr_record rec;
 	bool append_time;
 
-	if (!kb_record_from(&run->headers, msg, &rec, &append_time)) {
-		fail(slot, "a record has malformed headers");
+	if (kb_record_from(&run->headers, msg, &rec, &append_time)) {
+		fail(slot, "a record has malformed headers, or a zero byte in the name of one");
 		return;
 	}
 	run->records++;

@@ -308,6 +308,7 @@ void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const r
 		  unsigned int epoch)
 {
 	struct kbr_record rec;
+	const char *problem;
 	bool append_time;
 
 	if (part->state == KB_PART_FOLLOWING && epoch != part->epoch)
@@ -318,9 +319,12 @@ void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const r
 		take_end(follow, part, msg->offset, epoch);
 	} else if (msg->err) {
 		take_error(part, msg);
-	} else if (!kb_record_from(&follow->headers, msg, &rec, &append_time)) {
-		refuse(part, msg->offset, "its headers are malformed");
 	} else {
+		problem = kb_record_from(&follow->headers, msg, &rec, &append_time);
+		if (problem) {
+			refuse(part, msg->offset, problem);
+			return;
+		}
 		if (part->state == KB_PART_CHECKING)
 			kb_part_check(part, &rec, epoch);
 		if (part->state == KB_PART_FOLLOWING)

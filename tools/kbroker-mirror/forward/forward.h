@@ -90,6 +90,7 @@ struct kb_forward_position {
  * @retention_bytes: its retention.bytes; -1 if retention removes nothing by size
  * @configs: the configs that a mirror copies
  * @target_retention_ms: the age at which the target removes records; -1 never, or unknown
+ * @target_stamps: the target gives each record the time of its arrival
  * @has_answer: the target has shown its configs, or has refused to
  * @trusted: at the last check in this session, the target still had the records forwarded to it
  * @target_id: hash of the id that the target has shown last; 0 unknown
@@ -119,6 +120,7 @@ struct kb_forward_topic {
 	int64_t retention_bytes;
 	struct kb_config_list configs;
 	int64_t target_retention_ms;
+	bool target_stamps;
 	bool has_answer;
 	bool trusted;
 	uint32_t target_id;
@@ -369,6 +371,7 @@ bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, 
 /* forward_target.c: the topics at the target */
 bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topic);
 bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_message *record);
+bool kb_target_would_restamp(struct kb_forward_part *part, const struct kbroker_message *record);
 
 /* forward_identity.c: whether a topic there is still the same */
 struct kb_forward_sample kb_forward_sample_of(const rd_kafka_message_t *message);

@@ -161,7 +161,7 @@ static bool take(void *arg, struct kb_forward_part *part, const struct kbroker_m
 	rd_kafka_headers_t *headers;
 	rd_kafka_resp_err_t err;
 
-	if (kb_target_would_remove(part, record))
+	if (kb_target_would_remove(part, record) || kb_target_would_restamp(part, record))
 		return false;
 	link->full = link->records >= (link->alone ? part->suspect_max : TXN_RECORDS_MAX) ||
 		     (link->records && link->cost + cost > link->txn_bytes) || !begin(link);

@@ -236,10 +236,13 @@ static char *ask_retention(struct kb_session *session, struct kb_forward_topic *
 	topic->has_answer |= !err || is_refusal(err);
 	/* If the target does not answer this time, its last answer holds. */
 	if (configs.count) {
+		const char *type = kb_configs_value(&configs, "message.timestamp.type", "");
+
 		topic->target_retention_ms = kb_configs_retention_ms(&configs);
+		topic->target_stamps = !strcmp(type, "LogAppendTime");
 		topic->to_kbroker = kb_config_list_find(&configs, "flush.policy");
 	}
-	if (strcmp(kb_configs_value(&configs, "message.timestamp.type", "CreateTime"), "CreateTime"))
+	if (topic->target_stamps)
 		topic->target_retention_ms = -1;
 	kb_config_list_free(&configs);
 	if (topic->has_answer)
@@ -345,6 +348,20 @@ bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_m
 	kb_forward_stop(part, RETRY_MS, "the target would remove the record at offset %" PRId64
 			" immediately, because it is older than retention.ms of the target's topic; "
 			"raise that config",
+			record->offset);
+	topic->retry_ms = part->retry_ms < topic->retry_ms ? part->retry_ms : topic->retry_ms;
+	return true;
+}
+
+/** kb_target_would_restamp() - stop before the timestamp 0, which librdkafka takes for "now" */
+bool kb_target_would_restamp(struct kb_forward_part *part, const struct kbroker_message *record)
+{
+	struct kb_forward_topic *topic = part->topic;
+
+	if (record->timestamp || topic->target_stamps)
+		return false;
+	kb_forward_stop(part, RETRY_MS, "the record at offset %" PRId64
+			" has the timestamp 0, which librdkafka cannot send; to send it with a new one, set message.timestamp.type=LogAppendTime for the target's topic",
 			record->offset);
 	topic->retry_ms = part->retry_ms < topic->retry_ms ? part->retry_ms : topic->retry_ms;
 	return true;
