@@ -132,6 +132,11 @@ $(BUILD)/tests/%: $(TOP)/tests/unit/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
+$(BUILD)/tests/barrier: $(TOP)/tests/unit/tools/barrier.c \
+		$(TOP)/tools/kbroker-serve/directory/barrier.c $(BUILD)/command.a $(ARCHIVES)
+	@mkdir -p $(dir $@)
+	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $< $(filter %.a,$^) $(KB_LIBS)
+
 # The command with the floor as a target of "bench compare", for tests/bench/seconds
 $(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/floor_target.c \
 		$(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)

@@ -3,9 +3,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +11,10 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "barrier.h"
 #include "capacity.h"
 #include "common/replace.h"
 #include "disk.h"
@@ -232,59 +230,12 @@ static void open_direct(struct ks_disk *disk)
 	}
 }
 
-static bool has_journal_named(const char *device, const char *suffix)
-{
-	char *pattern = kb_asprintf("/proc/fs/jbd2/%s%s", device, suffix);
-	glob_t found = { 0 };
-	int err = glob(pattern, 0, NULL, &found);
-
-	globfree(&found);
-	free(pattern);
-	return !err;
-}
-
-/* An internal journal is listed as DEVICE-INODE. If /proc or /sys is hidden, the answer is no. */
-static bool has_external_journal(int fd)
-{
-	char path[PATH_MAX], target[PATH_MAX], task = '<';
-	const char *device;
-	struct stat st;
-	bool has_task;
-
-	if (fstat(fd, &st))
-		return false;
-	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev));
-	if (!realpath(path, target))
-		return false;
-	device = strrchr(target, '/') + 1;
-	snprintf(path, sizeof(path), "/sys/fs/ext4/%.64s/journal_task", device);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	has_task = read(fd, &task, 1) == 1 && task != '<';
-	close(fd);
-	return has_task && has_journal_named("", "*") && !has_journal_named(device, "-*");
-}
-
-/* Before Linux 7.3, a sync after a write into a hole may flush only the journal's device. */
-static bool needs_barrier(int fd)
-{
-	struct utsname host;
-
-	return !uname(&host) && strverscmp(host.release, "7.3") < 0 && has_external_journal(fd);
-}
-
-/* The sync of a file that has not changed has nothing to commit, and so flushes the data's device. */
 static void open_barrier(struct ks_disk *disk)
 {
-	char path[32], target[PATH_MAX];
-
-	snprintf(path, sizeof(path), "/proc/self/fd/%d", disk->fd);
-	if (realpath(path, target))
-		disk->barrier = open(dirname(target), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	disk->barrier = ks_barrier_open(disk->fd);
 	if (disk->barrier < 0 || fsync(disk->barrier) || fsync(disk->dir))
 		kb_warn_hint("correct that error in the data directory, and restart the broker",
-			     "cannot create a file beside the disk (%s), which ext4 with an external journal needs: a power cut can lose records",
+			     "cannot create a file beside the disk (%s), which ext4 needs if its journal is external: a power cut can then lose records",
 			     strerror(errno));
 }
 
@@ -322,7 +273,7 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 		ks_control_set("room", "%" PRId64, ks_disk_room(disk));
 	if (ret != KB_OK || plan->temporary)
 		return ret;
-	if (needs_barrier(disk->fd))
+	if (ks_barrier_is_needed(disk->fd))
 		open_barrier(disk);
 	else if (!can_write_directly(disk->fd))
 		return open_for_errors(disk);
