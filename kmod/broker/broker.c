@@ -3,8 +3,6 @@
  * Brokers as objects: their references, their names, and the queue of their
  * operations. ops/broker_ops.c starts, stops and alters them.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/device.h>
 #include <linux/memcontrol.h>
 #include <linux/pm_domain.h>

@@ -4,8 +4,6 @@
  * sent, and the other brokers; see cluster.h. controller_request.c has the requests to
  * the controller.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>

@@ -7,8 +7,6 @@
  * A minor is an ever-growing count modulo KBR_MINORS_END. A file that all brokers of the machine share holds the
  * "mark": a count that has not been reached yet. The mark is advanced before the numbers below it are used.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/cred.h>
 #include <linux/err.h>
 #include <linux/kdev_t.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The reserve for a full disk; see disk_reserve.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The time by which a broker's records expire; see expiry.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/kernel.h>
 #include <linux/math64.h>
 #include <linux/mm.h>

@@ -4,8 +4,6 @@
  * damage, repaired after a failed sync, deleted. partition_write.c and
  * partition_read.c have produce and fetch.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/slab.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Transactions in a partition; see partition_txn.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/srcu.h>
 

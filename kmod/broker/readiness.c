@@ -5,8 +5,6 @@
  * An in-sync set is never from an earlier start. A registration fences the broker, which removes
  * it from all these sets, and the daemon sends no state from before the registration.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 
 #include "broker/cluster_internal.h"

@@ -4,8 +4,6 @@
  * replica_isr.c decides which followers are in sync, replica_follow.c appends the records
  * that a follower has fetched, and with replica_resign.c a leader steps down.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>

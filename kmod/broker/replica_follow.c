@@ -25,8 +25,6 @@
  *   would take the missing records for corruption.
  * - It adopts the leader's high watermark only up to its own log end.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>

@@ -25,8 +25,6 @@
  * in-sync follower in the consumer's rack (KIP-392), which serves the records that it knows to be
  * committed.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/srcu.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* A leader steps down: its disk hangs, fails or is full, it may lack records, or it is cut off. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/slab.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Memory limits that were reached; see shortage.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/atomic.h>
 #include <linux/minmax.h>
 #include <linux/printk.h>

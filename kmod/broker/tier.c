@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The cache of answers from remote storage; see tier.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/kref.h>
 #include <linux/mm.h>
 #include <linux/slab.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Deleted topics and replicas, whose files stay for a time; see trash.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/ctype.h>
 #include <linux/kernel.h>
 #include <linux/math64.h>

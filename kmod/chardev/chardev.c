@@ -6,8 +6,6 @@
  * Documentation/ABI/testing/dev-kbroker is the contract; comments cite its
  * sentences by number. The formats are in lines.c, record.c and batch.c.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/cdev.h>
 #include <linux/module.h>
 #include <linux/poll.h>

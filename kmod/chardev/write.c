@@ -3,8 +3,6 @@
  * write(2), fsync(2) and close(2) on a device that is open for writing. They take the writer's
  * lock, call the open's format, wait for the acks, and try again after a restart of the broker.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/sched/signal.h>

@@ -4,8 +4,6 @@
  * all of it when it starts, the broker of a cluster each partition as it comes
  * to lead it.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/srcu.h>

@@ -8,8 +8,6 @@
  * failed; a failed one is repeated. A device group without members lives on until its
  * last commit is on disk, so that its positions stay exact.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/wait.h>

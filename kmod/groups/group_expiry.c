@@ -7,8 +7,6 @@
  * can have, a colon and the topic's id, and no client sees them. They get the topic's name again when a topic with
  * that id exists, and otherwise expire together with the topic's records (deleted.topic.retention.ms).
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/err.h>
 #include <linux/overflow.h>
 #include <linux/string.h>

@@ -7,8 +7,6 @@
  * The topic is compacted. After enough appends, upkeep starts a new segment, so that the previous segment can be
  * compacted.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/slab.h>

@@ -11,8 +11,6 @@
  * With TLS the link does not connect itself. While it is CONNECTING, the cluster's daemon connects to the daemon of the
  * other node, and both hand the encrypted socket to their kernels. The rest is the same.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/inet.h>
 #include <linux/mm.h>
 #include <linux/printk.h>

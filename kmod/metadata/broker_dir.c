@@ -3,8 +3,6 @@
  * The files in a broker's directory other than logs: meta.properties, the lock, the clean-shutdown marker and the
  * broker epoch. The offset checkpoints are in broker/broker_checkpoint.c.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/ctype.h>
 #include <linux/kernel.h>
 #include <linux/printk.h>

@@ -7,8 +7,6 @@
  * There is one writer at a time: first the broker's start, then its ordered
  * queue.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/random.h>
 #include <linux/rbtree.h>

@@ -3,8 +3,6 @@
  * Starts, stops and alters a broker: the immediate checks, and the operations that do the rest. The steps of a start
  * are in broker_start.c, and the steps of a stop in broker_stop.c.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/module.h>
 #include <linux/printk.h>
 #include <linux/reboot.h>

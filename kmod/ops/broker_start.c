@@ -4,8 +4,6 @@
  * their logs in parallel, and clean up. metadata/broker_dir.c handles the directory's other files, and broker_stray.c
  * handles directories without a topic.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/slab.h>
 

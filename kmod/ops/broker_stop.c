@@ -4,8 +4,6 @@
  * start has failed. Runs on the broker's ordered queue, after all earlier
  * operations.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/module.h>
 #include <linux/printk.h>
 #include <linux/srcu.h>

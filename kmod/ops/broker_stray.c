@@ -4,8 +4,6 @@
  * (broker/trash.c). A directory left by a crash during a deletion or creation also moves to the trash, or is removed.
  * Any other directory is renamed, and the trash lists it until the operator removes it.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/ctype.h>
 #include <linux/list_sort.h>
 #include <linux/printk.h>

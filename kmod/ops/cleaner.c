@@ -6,8 +6,6 @@
  * Each step is a separate I/O section, so a stop or the deletion of the topic waits for one step at most. Appends and
  * reads never wait for the cleaner.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/math64.h>
 #include <linux/memcontrol.h>
 #include <linux/printk.h>

@@ -9,8 +9,6 @@
  * offset (s64). KBR_SHARE_OP_ORPHAN goes on with the partition of __transaction_state (s32) and the
  * producer's id (s64) and epoch (s16), and returns only an error.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/mm.h>
 #include <linux/srcu.h>
 

@@ -3,8 +3,6 @@
  * Restores a running broker's own files from its memory. They are rarely written, so a job that
  * deletes old files meets them first, and only the next start would miss them.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 
 #include "auth/acl.h"

@@ -7,8 +7,6 @@
  * all records. Only if that keeps an expired segment does the leader ask the coordinators, in
  * kbr_broker.held. Followers take the leader's log start.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/srcu.h>

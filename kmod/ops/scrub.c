@@ -4,8 +4,6 @@
  * second, so that damage is found while a good copy still exists. storage
  * reads the segments.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/srcu.h>
 #include <linux/string.h>

@@ -3,8 +3,6 @@
  * A start compares files with what other files say of them, because a file that is missing or
  * outdated looks valid by itself.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 
 #include "broker/broker_checkpoint.h"

@@ -4,8 +4,6 @@
  * Each operation first checks, in the caller's context, what needs no disk. It then runs on the
  * broker's ordered queue, so that no two of them run at the same time.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/kbroker_netlink.h>
 #include <linux/printk.h>
 #include <linux/slab.h>

@@ -4,8 +4,6 @@
  * idle files, the background check of checksums, the reserve for a full disk,
  * and repairs that must be tried again.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/srcu.h>
 

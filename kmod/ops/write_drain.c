@@ -4,8 +4,6 @@
  * other brokers. So a planned stop lets these writes finish first (W9c). A standalone broker needs
  * none of this, because its last sync decides (W9a).
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/delay.h>
 #include <linux/printk.h>
 

@@ -6,8 +6,6 @@
  * does not wait for its operations, or that has timed out, starts many at once. Their number is limited per client,
  * because the controller's elections and the changes of other clients queue behind them.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/cred.h>
 #include <linux/moduleparam.h>
 #include <linux/printk.h>

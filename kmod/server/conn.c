@@ -18,8 +18,6 @@
  * clients that hold little memory, have a reserve, so that slow large frames do not block them. All CPUs share the
  * broker's counter, so a connection reports small changes only at the end of a run.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/cred.h>
 #include <linux/mm.h>
 #include <linux/printk.h>

@@ -4,8 +4,6 @@
  * idle connections. The server is created with the broker's first listener and destroyed when the broker stops. Sockets
  * are handled in listener.c and conn.c, requests in api/.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <net/sock.h>

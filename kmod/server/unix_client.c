@@ -6,8 +6,6 @@
  * likes, and so stop the listener. Its sk_uid is not used: fchown() changes it, and it has no
  * groups.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/slab.h>
 #include <net/tcp.h>
 

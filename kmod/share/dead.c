@@ -4,8 +4,6 @@
  * over a partition's failed jobs. A job is finished only when its letter is committed. A letter that fails does not
  * hold up the others, and is tried again in the next round.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/kbroker.h>
 #include <linux/slab.h>
 

@@ -6,8 +6,6 @@
  * The log is read without the queue's lock. The reader then retakes the lock, and acquires those of the records read
  * that are still available. So no offset is acquired without being delivered.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/ctype.h>
 #include <linux/kbroker.h>
 #include <linux/oom.h>

@@ -6,8 +6,6 @@
  * Any other planned change of a leader waits at the controller, which has the leader withhold the
  * jobs of those partitions. That expires by itself, so a lost controller leaves no queue stuck.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/delay.h>
 
 #include "share/drain.h"

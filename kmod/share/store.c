@@ -25,8 +25,6 @@
  * - It stops delivering when its calls have had no success for KBR_SHARE_STALL_MS, or the
  *   coordinator's disk is full, since a restart would repeat all those deliveries.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/random.h>
 #include <linux/slab.h>
 

@@ -10,8 +10,6 @@
  * A file system that was aborted may have nothing left to commit, and then
  * reports success: kbr_vfs_check_alive() asks it after each sync.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/backing-dev.h>
 #include <linux/buffer_head.h>
 #include <linux/fs.h>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The file with the history of a tiered log; see log_history.h. */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/slab.h>
 
 #include "codec/crc32c.h"

@@ -23,10 +23,7 @@ together_files()
 	local tree=$1 name=$2
 
 	shift 2
-	{
-		echo '#define pr_fmt(fmt) "kbroker: " fmt'
-		printf '#include "../%s"\n' "${@#kmod/}"
-	} | together_write "$tree" "$name"
+	printf '#include "../%s"\n' "${@#kmod/}" | together_write "$tree" "$name"
 }
 
 # together_sources TREE FOLDER: the sources in that folder of kmod

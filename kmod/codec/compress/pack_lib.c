@@ -4,8 +4,6 @@
  * a prompt, so they exist only if other code selects them. If one is missing, compaction stores the batches of
  * that codec uncompressed.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/errno.h>
 #include <linux/lz4.h>
 #include <linux/printk.h>

@@ -3,8 +3,6 @@
  * DescribeConfigs 1-4, AlterConfigs 0-2, IncrementalAlterConfigs 0-1 and ListConfigResources 0-1, for topics,
  * groups and this broker.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/sched.h>
 #include <linux/slab.h>

@@ -4,8 +4,6 @@
  * the cluster's secret (codec/auth/peer_auth.h), and the client of a listener with SASL to prove that it
  * knows a user's password or has a token (auth.c).
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/printk.h>
 #include <linux/random.h>
 #include <linux/ratelimit.h>

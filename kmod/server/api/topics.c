@@ -3,8 +3,6 @@
  * CreateTopics, DeleteTopics, CreatePartitions and DeleteRecords. Each topic or partition that a request lists (an
  * "item") starts an asynchronous operation; see admin.h.
  */
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/bitmap.h>
 #include <linux/printk.h>
 #include <linux/sort.h>

@@ -12,8 +12,6 @@
 #ifndef KBR_TESTS_JITTER_H
 #define KBR_TESTS_JITTER_H
 
-#define pr_fmt(fmt) "kbroker: " fmt
-
 #include <linux/delay.h>
 #include <linux/hash.h>
 #include <linux/moduleparam.h>
