@@ -132,6 +132,13 @@ enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired);
 /** kbr_admin_drop() - the &kbr_handler.drop callback of admin requests: free the state in @req->priv */
 void kbr_admin_drop(struct kbr_request *req);
 
+/* The initializer of a struct kbr_handler whose @_start calls kbr_admin_run() */
+#define KBR_ADMIN_HANDLER(_start) {	\
+	.start = (_start),		\
+	.resume = kbr_admin_resume,	\
+	.drop = kbr_admin_drop,		\
+}
+
 struct kbr_cluster_info;
 
 /** kbr_admin_code() - map the errno of a failed or refused operation to a Kafka error */

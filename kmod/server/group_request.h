@@ -110,6 +110,14 @@ enum kbr_request_state kbr_group_request_run(struct kbr_request *req, bool expir
 /** kbr_group_request_drop() - the &kbr_handler.drop callback of group requests: free the state in @req->priv */
 void kbr_group_request_drop(struct kbr_request *req);
 
+/* The initializer of a struct kbr_handler that runs the struct kbr_group_request_calls @_calls */
+#define KBR_GROUP_HANDLER(_calls) {		\
+	.start = kbr_group_request_start,	\
+	.resume = kbr_group_request_run,	\
+	.drop = kbr_group_request_drop,		\
+	.group = (_calls),			\
+}
+
 /**
  * kbr_group_request_find() - check the client's permission for the group @name, and look it up or @create it
  * @missing: Kafka error to return if the group does not exist

@@ -329,7 +329,6 @@ extern const struct kbr_handler kbr_handle_list_transactions;
 extern const struct kbr_handler kbr_handle_describe_configs;
 extern const struct kbr_handler kbr_handle_alter_configs;
 extern const struct kbr_handler kbr_handle_create_partitions;
-extern const struct kbr_handler kbr_handle_incremental_alter_configs;
 extern const struct kbr_handler kbr_handle_describe_cluster;
 extern const struct kbr_handler kbr_handle_describe_quorum;
 extern const struct kbr_handler kbr_handle_update_features;

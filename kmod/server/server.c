@@ -75,7 +75,7 @@ static const struct {
 	{ KBR_API_DESCRIBE_CONFIGS, &kbr_handle_describe_configs },
 	{ KBR_API_ALTER_CONFIGS, &kbr_handle_alter_configs },
 	{ KBR_API_CREATE_PARTITIONS, &kbr_handle_create_partitions },
-	{ KBR_API_INCREMENTAL_ALTER_CONFIGS, &kbr_handle_incremental_alter_configs },
+	{ KBR_API_INCREMENTAL_ALTER_CONFIGS, &kbr_handle_alter_configs },
 	{ KBR_API_DESCRIBE_ACLS, &kbr_handle_describe_acls },
 	{ KBR_API_CREATE_ACLS, &kbr_handle_change_acls },
 	{ KBR_API_DELETE_ACLS, &kbr_handle_change_acls },

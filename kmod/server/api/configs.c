@@ -910,17 +910,7 @@ static enum kbr_request_state kbr_alter_configs_start(struct kbr_request *req)
 	return kbr_admin_run(req, KBR_ALTER_TIMEOUT_MS);
 }
 
-const struct kbr_handler kbr_handle_alter_configs = {
-	.start = kbr_alter_configs_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
-
-const struct kbr_handler kbr_handle_incremental_alter_configs = {
-	.start = kbr_alter_configs_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_alter_configs = KBR_ADMIN_HANDLER(kbr_alter_configs_start);
 
 /* ---- ListConfigResources ---- */
 

@@ -265,12 +265,7 @@ static const struct kbr_group_request_calls kbr_beat_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_consumer_heartbeat = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_beat_calls,
-};
+const struct kbr_handler kbr_handle_consumer_heartbeat = KBR_GROUP_HANDLER(&kbr_beat_calls);
 
 /* ---- ConsumerGroupDescribe, ShareGroupDescribe ---- */
 
@@ -528,9 +523,5 @@ static const struct kbr_group_request_calls kbr_consumer_describe_calls = {
 	.begin = kbr_consumer_describe_begin,
 };
 
-const struct kbr_handler kbr_handle_consumer_describe = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_consumer_describe_calls,
-};
+const struct kbr_handler kbr_handle_consumer_describe =
+	KBR_GROUP_HANDLER(&kbr_consumer_describe_calls);

@@ -75,9 +75,4 @@ static const struct kbr_group_request_calls kbr_device_offsets_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_device_offsets = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_device_offsets_calls,
-};
+const struct kbr_handler kbr_handle_device_offsets = KBR_GROUP_HANDLER(&kbr_device_offsets_calls);

@@ -204,12 +204,7 @@ static const struct kbr_group_request_calls kbr_join_calls = {
 	.wait_ms = KBR_REQUEST_TIMEOUT_MS_MAX,
 };
 
-const struct kbr_handler kbr_handle_join_group = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_join_calls,
-};
+const struct kbr_handler kbr_handle_join_group = KBR_GROUP_HANDLER(&kbr_join_calls);
 
 /* ---- SyncGroup ---- */
 
@@ -329,12 +324,7 @@ static const struct kbr_group_request_calls kbr_sync_calls = {
 	.wait_ms = KBR_REQUEST_TIMEOUT_MS_MAX,
 };
 
-const struct kbr_handler kbr_handle_sync_group = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_sync_calls,
-};
+const struct kbr_handler kbr_handle_sync_group = KBR_GROUP_HANDLER(&kbr_sync_calls);
 
 /* ---- Heartbeat ---- */
 
@@ -363,12 +353,7 @@ static const struct kbr_group_request_calls kbr_heartbeat_calls = {
 	.begin = kbr_heartbeat_begin,
 };
 
-const struct kbr_handler kbr_handle_heartbeat = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_heartbeat_calls,
-};
+const struct kbr_handler kbr_handle_heartbeat = KBR_GROUP_HANDLER(&kbr_heartbeat_calls);
 
 /* ---- LeaveGroup ---- */
 
@@ -428,9 +413,4 @@ static const struct kbr_group_request_calls kbr_leave_calls = {
 	.begin = kbr_leave_begin,
 };
 
-const struct kbr_handler kbr_handle_leave_group = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_leave_calls,
-};
+const struct kbr_handler kbr_handle_leave_group = KBR_GROUP_HANDLER(&kbr_leave_calls);

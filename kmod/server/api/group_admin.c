@@ -242,12 +242,7 @@ static const struct kbr_group_request_calls kbr_describe_calls = {
 	.begin = kbr_describe_begin,
 };
 
-const struct kbr_handler kbr_handle_describe_groups = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_describe_calls,
-};
+const struct kbr_handler kbr_handle_describe_groups = KBR_GROUP_HANDLER(&kbr_describe_calls);
 
 /* ---- ListGroups ---- */
 
@@ -372,12 +367,7 @@ static const struct kbr_group_request_calls kbr_list_calls = {
 	.begin = kbr_list_begin,
 };
 
-const struct kbr_handler kbr_handle_list_groups = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_list_calls,
-};
+const struct kbr_handler kbr_handle_list_groups = KBR_GROUP_HANDLER(&kbr_list_calls);
 
 /* ---- DeleteGroups ---- */
 
@@ -458,9 +448,4 @@ static const struct kbr_group_request_calls kbr_delete_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_delete_groups = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_delete_calls,
-};
+const struct kbr_handler kbr_handle_delete_groups = KBR_GROUP_HANDLER(&kbr_delete_calls);

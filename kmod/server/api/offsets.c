@@ -264,12 +264,7 @@ static const struct kbr_group_request_calls kbr_commit_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_offset_commit = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_commit_calls,
-};
+const struct kbr_handler kbr_handle_offset_commit = KBR_GROUP_HANDLER(&kbr_commit_calls);
 
 /* ---- TxnOffsetCommit ---- */
 
@@ -422,12 +417,7 @@ static const struct kbr_group_request_calls kbr_txn_commit_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_txn_offset_commit = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_txn_commit_calls,
-};
+const struct kbr_handler kbr_handle_txn_offset_commit = KBR_GROUP_HANDLER(&kbr_txn_commit_calls);
 
 /* ---- OffsetDelete ---- */
 
@@ -489,9 +479,4 @@ static const struct kbr_group_request_calls kbr_offset_delete_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_offset_delete = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_offset_delete_calls,
-};
+const struct kbr_handler kbr_handle_offset_delete = KBR_GROUP_HANDLER(&kbr_offset_delete_calls);

@@ -220,11 +220,7 @@ static enum kbr_request_state kbr_elect_leaders_start(struct kbr_request *req)
 	return kbr_admin_run(req, kbr_get_s32(&timeout));
 }
 
-const struct kbr_handler kbr_handle_elect_leaders = {
-	.start = kbr_elect_leaders_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_elect_leaders = KBR_ADMIN_HANDLER(kbr_elect_leaders_start);
 
 /* ---- AlterPartitionReassignments ---- */
 
@@ -327,11 +323,8 @@ static enum kbr_request_state kbr_alter_reassignments_start(struct kbr_request *
 	return kbr_admin_run(req, timeout_ms);
 }
 
-const struct kbr_handler kbr_handle_alter_reassignments = {
-	.start = kbr_alter_reassignments_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_alter_reassignments =
+	KBR_ADMIN_HANDLER(kbr_alter_reassignments_start);
 
 /* ---- ListPartitionReassignments ---- */
 

@@ -301,9 +301,5 @@ static const struct kbr_group_request_calls kbr_share_offsets_change_calls = {
 	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
-const struct kbr_handler kbr_handle_change_share_offsets = {
-	.start = kbr_group_request_start,
-	.resume = kbr_group_request_run,
-	.drop = kbr_group_request_drop,
-	.group = &kbr_share_offsets_change_calls,
-};
+const struct kbr_handler kbr_handle_change_share_offsets =
+	KBR_GROUP_HANDLER(&kbr_share_offsets_change_calls);

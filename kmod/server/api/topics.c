@@ -498,11 +498,7 @@ static enum kbr_request_state kbr_create_topics_start(struct kbr_request *req)
 	return kbr_topics_run(req, admin, kbr_topics_timeout(req, &admin->validate_only));
 }
 
-const struct kbr_handler kbr_handle_create_topics = {
-	.start = kbr_create_topics_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_create_topics = KBR_ADMIN_HANDLER(kbr_create_topics_start);
 
 /* ---- DeleteTopics ---- */
 
@@ -607,11 +603,7 @@ static enum kbr_request_state kbr_delete_topics_start(struct kbr_request *req)
 	return kbr_topics_run(req, admin, kbr_topics_timeout(req, NULL));
 }
 
-const struct kbr_handler kbr_handle_delete_topics = {
-	.start = kbr_delete_topics_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_delete_topics = KBR_ADMIN_HANDLER(kbr_delete_topics_start);
 
 /* ---- CreatePartitions ---- */
 
@@ -698,11 +690,8 @@ static enum kbr_request_state kbr_create_partitions_start(struct kbr_request *re
 	return kbr_topics_run(req, admin, kbr_topics_timeout(req, &admin->validate_only));
 }
 
-const struct kbr_handler kbr_handle_create_partitions = {
-	.start = kbr_create_partitions_start,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_create_partitions =
+	KBR_ADMIN_HANDLER(kbr_create_partitions_start);
 
 /* ---- DeleteRecords ---- */
 
@@ -798,8 +787,5 @@ static enum kbr_request_state kbr_delete_records_start_request(struct kbr_reques
 			      max(kbr_topics_timeout(req, NULL), KBR_DELETE_RECORDS_MS_MIN));
 }
 
-const struct kbr_handler kbr_handle_delete_records = {
-	.start = kbr_delete_records_start_request,
-	.resume = kbr_admin_resume,
-	.drop = kbr_admin_drop,
-};
+const struct kbr_handler kbr_handle_delete_records =
+	KBR_ADMIN_HANDLER(kbr_delete_records_start_request);
