@@ -138,27 +138,12 @@ static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_ID] = NLA_POLICY_MIN(NLA_BE32, 1),
 };
 
-static const struct nla_policy kbroker_listener_del_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
-	[KBROKER_A_LISTENER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_LISTENER_ID] = NLA_POLICY_MIN(NLA_BE32, 1),
-};
-
 static const struct nla_policy kbroker_connection_get_nl_policy[KBROKER_A_CONNECTION_ID + 1] = {
 	[KBROKER_A_CONNECTION_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CONNECTION_ID] = { .type = NLA_U64, },
 };
 
-static const struct nla_policy kbroker_connection_del_nl_policy[KBROKER_A_CONNECTION_ID + 1] = {
-	[KBROKER_A_CONNECTION_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_CONNECTION_ID] = { .type = NLA_U64, },
-};
-
 static const struct nla_policy kbroker_group_get_nl_policy[KBROKER_A_GROUP_NAME + 1] = {
-	[KBROKER_A_GROUP_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_GROUP_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
-};
-
-static const struct nla_policy kbroker_group_del_nl_policy[KBROKER_A_GROUP_NAME + 1] = {
 	[KBROKER_A_GROUP_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_GROUP_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 };
@@ -174,13 +159,6 @@ static const struct nla_policy kbroker_group_offset_get_nl_policy[KBROKER_A_GROU
 };
 
 static const struct nla_policy kbroker_group_offset_set_nl_policy[KBROKER_A_GROUP_OFFSET_SHARE + 1] = {
-	[KBROKER_A_GROUP_OFFSET_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_GROUP_OFFSET_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
-	[KBROKER_A_GROUP_OFFSET_ENTRY] = NLA_POLICY_NESTED(kbroker_group_offset_params_nl_policy),
-	[KBROKER_A_GROUP_OFFSET_SHARE] = { .type = NLA_FLAG, },
-};
-
-static const struct nla_policy kbroker_group_offset_del_nl_policy[KBROKER_A_GROUP_OFFSET_SHARE + 1] = {
 	[KBROKER_A_GROUP_OFFSET_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_ENTRY] = NLA_POLICY_NESTED(kbroker_group_offset_params_nl_policy),
@@ -224,11 +202,6 @@ static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_ROUTE +
 };
 
 static const struct nla_policy kbroker_peer_get_nl_policy[KBROKER_A_PEER_ID + 1] = {
-	[KBROKER_A_PEER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_PEER_ID] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_peer_id_range),
-};
-
-static const struct nla_policy kbroker_peer_del_nl_policy[KBROKER_A_PEER_ID + 1] = {
 	[KBROKER_A_PEER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_PEER_ID] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_peer_id_range),
 };
@@ -304,11 +277,6 @@ static const struct nla_policy kbroker_transaction_get_nl_policy[KBROKER_A_TRANS
 	[KBROKER_A_TRANSACTION_ID] = { .type = NLA_NUL_STRING, .len = KBROKER_TRANSACTIONAL_ID_MAX, },
 };
 
-static const struct nla_policy kbroker_transaction_abort_nl_policy[KBROKER_A_TRANSACTION_ID + 1] = {
-	[KBROKER_A_TRANSACTION_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_TRANSACTION_ID] = { .type = NLA_NUL_STRING, .len = KBROKER_TRANSACTIONAL_ID_MAX, },
-};
-
 static const struct nla_policy kbroker_user_set_nl_policy[KBROKER_A_USER_CREDENTIAL + 1] = {
 	[KBROKER_A_USER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_USER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_USER_NAME_MAX, },
@@ -364,17 +332,6 @@ static const struct nla_policy kbroker_acl_set_nl_policy[KBROKER_A_ACL_PERMISSIO
 
 static const struct nla_policy kbroker_acl_get_nl_policy[KBROKER_A_ACL_BROKER + 1] = {
 	[KBROKER_A_ACL_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-};
-
-static const struct nla_policy kbroker_acl_del_nl_policy[KBROKER_A_ACL_PERMISSION + 1] = {
-	[KBROKER_A_ACL_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-	[KBROKER_A_ACL_RESOURCE] = NLA_POLICY_RANGE(NLA_U8, 2, 5),
-	[KBROKER_A_ACL_PATTERN] = NLA_POLICY_RANGE(NLA_U8, 3, 4),
-	[KBROKER_A_ACL_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_TRANSACTIONAL_ID_MAX, },
-	[KBROKER_A_ACL_PRINCIPAL] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_MAX, },
-	[KBROKER_A_ACL_HOST] = { .type = NLA_NUL_STRING, .len = KBROKER_ADDRESS_MAX, },
-	[KBROKER_A_ACL_OPERATION] = NLA_POLICY_RANGE(NLA_U8, 2, 12),
-	[KBROKER_A_ACL_PERMISSION] = NLA_POLICY_RANGE(NLA_U8, 2, 3),
 };
 
 static const struct nla_policy kbroker_link_set_nl_policy[KBROKER_A_LINK_FD + 1] = {
@@ -443,14 +400,6 @@ static const struct nla_policy kbroker_daemon_new_nl_policy[KBROKER_A_DAEMON_GRO
 static const struct nla_policy kbroker_cluster_drain_nl_policy[KBROKER_A_CLUSTER_DRAIN + 1] = {
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CLUSTER_DRAIN] = { .type = NLA_BINARY, },
-};
-
-static const struct nla_policy kbroker_verifier_new_nl_policy[KBROKER_A_HASHER_BROKER + 1] = {
-	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
-};
-
-static const struct nla_policy kbroker_tier_new_nl_policy[KBROKER_A_HASHER_BROKER + 1] = {
-	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
 const struct genl_ops kbroker_nl_ops[66] = {
@@ -579,7 +528,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_LISTENER_DEL,
 		.doit = kbroker_nl_listener_del_doit,
-		.policy = kbroker_listener_del_nl_policy,
+		.policy = kbroker_listener_get_nl_policy,
 		.maxattr = KBROKER_A_LISTENER_ID,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -596,7 +545,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_CONNECTION_DEL,
 		.doit = kbroker_nl_connection_del_doit,
-		.policy = kbroker_connection_del_nl_policy,
+		.policy = kbroker_connection_get_nl_policy,
 		.maxattr = KBROKER_A_CONNECTION_ID,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -612,7 +561,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_GROUP_DEL,
 		.doit = kbroker_nl_group_del_doit,
-		.policy = kbroker_group_del_nl_policy,
+		.policy = kbroker_group_get_nl_policy,
 		.maxattr = KBROKER_A_GROUP_NAME,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -643,7 +592,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_GROUP_OFFSET_DEL,
 		.doit = kbroker_nl_group_offset_del_doit,
-		.policy = kbroker_group_offset_del_nl_policy,
+		.policy = kbroker_group_offset_set_nl_policy,
 		.maxattr = KBROKER_A_GROUP_OFFSET_SHARE,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -682,7 +631,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_PEER_DEL,
 		.doit = kbroker_nl_peer_del_doit,
-		.policy = kbroker_peer_del_nl_policy,
+		.policy = kbroker_peer_get_nl_policy,
 		.maxattr = KBROKER_A_PEER_ID,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -775,7 +724,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_TRANSACTION_ABORT,
 		.doit = kbroker_nl_transaction_abort_doit,
-		.policy = kbroker_transaction_abort_nl_policy,
+		.policy = kbroker_transaction_get_nl_policy,
 		.maxattr = KBROKER_A_TRANSACTION_ID,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -844,7 +793,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_ACL_DEL,
 		.doit = kbroker_nl_acl_del_doit,
-		.policy = kbroker_acl_del_nl_policy,
+		.policy = kbroker_acl_set_nl_policy,
 		.maxattr = KBROKER_A_ACL_PERMISSION,
 		.flags = GENL_ADMIN_PERM,
 	},
@@ -952,14 +901,14 @@ const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_VERIFIER_NEW,
 		.doit = kbroker_nl_verifier_new_doit,
-		.policy = kbroker_verifier_new_nl_policy,
+		.policy = kbroker_hasher_new_nl_policy,
 		.maxattr = KBROKER_A_HASHER_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
 		.cmd = KBROKER_CMD_TIER_NEW,
 		.doit = kbroker_nl_tier_new_doit,
-		.policy = kbroker_tier_new_nl_policy,
+		.policy = kbroker_hasher_new_nl_policy,
 		.maxattr = KBROKER_A_HASHER_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},
