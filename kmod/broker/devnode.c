@@ -71,11 +71,10 @@ struct kbr_dir *kbr_minors_open_dir(void)
 static u64 kbr_minors_read_mark(struct kbr_dir *dir)
 {
 	u64 mark = 0;
-	size_t len;
 	char *text;
 	int err;
 
-	err = kbr_checkpoint_read(dir, KBR_MINORS_FILE, KBR_MINORS_FILE_BYTES, &text, &len);
+	err = kbr_checkpoint_read(dir, KBR_MINORS_FILE, KBR_MINORS_FILE_BYTES, &text, NULL);
 	if (!err) {
 		err = kstrtou64(text, 10, &mark) ? -EBADMSG : 0;
 		kvfree(text);

@@ -22,10 +22,9 @@
 
 static void kbr_expiry_load_jumps(struct kbr_broker *broker)
 {
-	size_t len;
 	char *text;
 
-	if (kbr_checkpoint_read(broker->dir, KBR_JUMPS_FILE, KBR_CLOCK_BYTES_MAX, &text, &len))
+	if (kbr_checkpoint_read(broker->dir, KBR_JUMPS_FILE, KBR_CLOCK_BYTES_MAX, &text, NULL))
 		return;
 	kbr_clock_jumps_parse(&broker->env.jumps, text);
 	kvfree(text);
@@ -62,13 +61,12 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	s64 jumped_ms = kbr_dir_mtime_ms(broker->dir, KBR_CLOCK_FILE);
 	s64 now_ms = kbr_clock_now_ms(), boot_ms = kbr_clock_boot_ms();
 	long long ahead_ms = 0, believed_ms = 0;
-	size_t len;
 	char *text;
 
 	/* If the checkpoint's mtime is not from the day after the last clock jump, use the clock file's mtime. */
 	if (jumped_ms && (last_ms < jumped_ms || last_ms - jumped_ms > KBR_CLOCK_DOUBT_MS))
 		last_ms = jumped_ms;
-	if (!kbr_checkpoint_read(broker->dir, KBR_CLOCK_FILE, KBR_CLOCK_BYTES_MAX, &text, &len)) {
+	if (!kbr_checkpoint_read(broker->dir, KBR_CLOCK_FILE, KBR_CLOCK_BYTES_MAX, &text, NULL)) {
 		if (sscanf(text, KBR_CLOCK_FORMAT, &ahead_ms, &believed_ms) != 2 ||
 		    ahead_ms < -KBR_CLOCK_MS_MAX)
 			ahead_ms = 0;

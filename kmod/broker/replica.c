@@ -105,7 +105,8 @@ bool kbr_replica_get(struct kbr_partition *part, struct kbr_replica_state *state
 		return false;
 	spin_lock(&reps->lock);
 	*state = reps->state;
-	*role = reps->role;
+	if (role)
+		*role = reps->role;
 	spin_unlock(&reps->lock);
 	return state->partition_epoch >= 0;
 }

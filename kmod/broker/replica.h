@@ -243,7 +243,11 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 
 /** kbr_replica_epoch_start() - return the log end at which the leadership began; call kbr_replica_get() first */
 s64 kbr_replica_epoch_start(struct kbr_partition *part);
-/** kbr_replica_get() - copy the controller's state and this broker's role; false if standalone or none was received */
+/**
+ * kbr_replica_get() - copy the controller's state, and this broker's role unless @role is NULL
+ *
+ * Return: false if the broker is standalone or has received no state.
+ */
 bool kbr_replica_get(struct kbr_partition *part, struct kbr_replica_state *state,
 		     enum kbroker_replica_role *role);
 /** kbr_replica_get_progress() - copy the followers' progress to @out[KBROKER_REPLICAS_MAX]; returns the count */

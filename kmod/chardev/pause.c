@@ -53,12 +53,11 @@ struct kbr_topic *kbr_open_successor(const struct kbr_open *open)
 s64 kbr_pause_intact(struct kbr_partition *old, struct kbr_topic *topic)
 {
 	struct kbr_partition *part = kbr_topic_partition(topic, old->index);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	s32 found;
 	s64 end;
 
-	if (old->replicas && (!kbr_replica_get(old, &state, &role) || state.replicas.count != 1 ||
+	if (old->replicas && (!kbr_replica_get(old, &state, NULL) || state.replicas.count != 1 ||
 			      state.replicas.id[0] != old->topic->broker->id))
 		return S64_MAX;
 	if (READ_ONCE(topic->config.mirror) || kbr_partition_is_lost(part) ||

@@ -10,13 +10,12 @@
 /* E4: a follower learns of a commit later than the writer does, so it asks its leader for the end. */
 static int kbr_snapshot_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds)
 {
-	enum kbroker_replica_role role;
 	struct kbr_remote_bounds leader;
 	struct kbr_replica_state state;
 	int err = -ESTALE;
 
-	if (!kbr_replica_leads(part) && kbr_replica_knows_bounds(part) && kbr_replica_get(part, &state, &role) &&
-	    state.leader >= 0)
+	if (!kbr_replica_leads(part) && kbr_replica_knows_bounds(part) &&
+	    kbr_replica_get(part, &state, NULL) && state.leader >= 0)
 		err = kbr_remote_get_bounds(part, &leader);
 	if (err == -ESTALE)
 		return kbr_reader_get_bounds(part, bounds);

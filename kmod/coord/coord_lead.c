@@ -132,13 +132,12 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part)
 int kbr_coord_leadership(struct kbr_coord *coord, u32 index, s32 *id, s32 *epoch)
 {
 	struct kbr_topic *topic = kbr_coord_get_topic(coord);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	bool known, full;
 
 	if (!topic)
 		return -EAGAIN;
-	known = kbr_replica_get(kbr_topic_partition(topic, index), &state, &role);
+	known = kbr_replica_get(kbr_topic_partition(topic, index), &state, NULL);
 	full = !known && READ_ONCE(kbr_topic_partition(topic, index)->error) == -ENOSPC;
 	kbr_topic_put(topic);
 	if (!known || state.leader < 0)

@@ -31,11 +31,10 @@ bool kbr_devgroup_node_has_replica(const struct kbr_devgroup_member *member,
 {
 	const struct kbr_devgroup_node *node = container_of(member, struct kbr_devgroup_node,
 							    member);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
 	/* The replicas of a new partition may not be known yet; any node will do then. */
-	return !kbr_replica_get(part, &state, &role) || kbr_id_set_has(&state.replicas, node->id);
+	return !kbr_replica_get(part, &state, NULL) || kbr_id_set_has(&state.replicas, node->id);
 }
 
 /* Has @member's node a replica that is out of sync, other than one that is being added? */
@@ -58,10 +57,9 @@ static bool kbr_devgroup_node_lags(const struct kbr_devgroup_member *member,
 void kbr_devgroup_lead_avoid_lagging(struct kbr_devgroup_part *sp)
 {
 	struct kbr_devgroup_member *member, *best = NULL;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
-	if (!sp->target || !kbr_replica_get(sp->part, &state, &role) || state.leader < 0 ||
+	if (!sp->target || !kbr_replica_get(sp->part, &state, NULL) || state.leader < 0 ||
 	    !kbr_devgroup_node_lags(sp->target, &state))
 		return;
 	list_for_each_entry(member, &sp->dg->members, node) {

@@ -127,13 +127,13 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 {
 	struct kbr_meta meta = { };
 	char *text = NULL;
-	size_t len;
 	u8 id[16];
 	int err;
 
 	mutex_lock(&broker->checkpoint_lock);
 	cluster = cluster ?: kbr_cluster_id(broker, id) ? id : NULL;
-	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text, &len);
+	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text,
+				  NULL);
 	if (!err) {
 		err = kbr_meta_parse(&meta, text);
 		if (!err && !cluster && meta.cluster_id && !kbr_uuid_parse(meta.cluster_id, id))
@@ -302,11 +302,11 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 			 struct kbr_journal_start *journal, struct kbr_refusal *why)
 {
 	struct kbr_meta meta;
-	size_t len;
 	char *text;
 	int err;
 
-	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text, &len);
+	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text,
+				  NULL);
 	if (err == -ENOENT) {
 		*fresh = true;
 		return kbr_dir_check_empty(broker, wanted_id, why);

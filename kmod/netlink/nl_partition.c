@@ -23,9 +23,8 @@ static void kbr_nl_partition_replicas(struct kbr_partition *part,
 				      struct kbr_replica_state *state)
 {
 	s32 id = READ_ONCE(part->topic->broker->id);
-	enum kbroker_replica_role role;
 
-	if (kbr_replica_get(part, state, &role))
+	if (kbr_replica_get(part, state, NULL))
 		return;
 	memset(state, 0, sizeof(*state));
 	state->replicas.count = 1;

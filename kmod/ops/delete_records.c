@@ -70,24 +70,22 @@ static void kbr_delete_task_free(struct kbr_task *task)
 /* Has the log of @part failed, while another replica is in sync and can take over? */
 static bool kbr_delete_has_successor(struct kbr_partition *part)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
-	return !kbr_partition_serves(part) && kbr_replica_get(part, &state, &role) &&
+	return !kbr_partition_serves(part) && kbr_replica_get(part, &state, NULL) &&
 	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
 }
 
 bool kbr_topic_deletes_elsewhere(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
 	if (!kbr_cluster_is_member(broker))
 		return false;
 	/* Damaged records are given up here only if no other replica can lead. */
 	return kbr_partition_check_leader(part) || kbr_delete_has_successor(part) ||
-	       (kbr_replica_get(part, &state, &role) && state.leader >= 0 &&
+	       (kbr_replica_get(part, &state, NULL) && state.leader >= 0 &&
 		state.leader != READ_ONCE(broker->id));
 }
 
@@ -326,14 +324,13 @@ static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offs
 /* Make one attempt at the current leader. Return: -EAGAIN if a retry may succeed. */
 static int kbr_delete_try(struct kbr_partition *part, s64 offset, struct kbr_refusal *why)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	s16 code = 0;
 	int err;
 
 	if (!kbr_topic_deletes_elsewhere(part))
 		return kbr_delete_after_all(part, offset, why);
-	if (!kbr_replica_get(part, &state, &role) || state.leader < 0 ||
+	if (!kbr_replica_get(part, &state, NULL) || state.leader < 0 ||
 	    state.leader == READ_ONCE(part->topic->broker->id))
 		return kbr_refuse(why, -EAGAIN, 0, "%s-%u has no leader", part->topic->name,
 				  part->index);

@@ -181,7 +181,6 @@ int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_gr
 s32 kbr_group_next_coordinator(struct kbr_broker *broker, s32 after)
 {
 	struct kbr_groups *groups = kbr_groups_of(broker);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	struct kbr_topic *topic;
 	s32 next = -1;
@@ -193,7 +192,7 @@ s32 kbr_group_next_coordinator(struct kbr_broker *broker, s32 after)
 	if (!topic)
 		return -1;
 	for (i = 0; i < groups->coord.partitions; i++)
-		if (kbr_replica_get(kbr_topic_partition(topic, i), &state, &role) &&
+		if (kbr_replica_get(kbr_topic_partition(topic, i), &state, NULL) &&
 		    state.leader > after && state.leader != READ_ONCE(broker->id) &&
 		    (next < 0 || state.leader < next))
 			next = state.leader;

@@ -55,12 +55,11 @@ static int kbr_losses_ask(struct kbr_partition *to, struct kbr_partition *part,
 	const struct kbr_str name = { .at = part->topic->name, .len = strlen(part->topic->name) };
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_replica_state state = { .leader = READ_ONCE(broker->id) };
-	enum kbroker_replica_role role;
 	struct kbr_share_call *call;
 	s64 end;
 	int err;
 
-	if (to->replicas && (!kbr_replica_get(to, &state, &role) || state.leader < 0))
+	if (to->replicas && (!kbr_replica_get(to, &state, NULL) || state.leader < 0))
 		return -EAGAIN;
 	call = kbr_share_call_new(view ? KBR_SHARE_OP_ORPHAN : KBR_SHARE_OP_RESCUED, &name,
 				  part->topic->id);

@@ -31,10 +31,9 @@
 /* Is another replica in sync? */
 static bool kbr_scrub_has_copy(struct kbr_partition *part)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
-	return kbr_replica_get(part, &state, &role) &&
+	return kbr_replica_get(part, &state, NULL) &&
 	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
 }
 

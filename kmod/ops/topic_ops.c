@@ -181,10 +181,9 @@ int kbr_topic_reassign(const struct kbr_topic *topic, u32 partition, const __be3
 
 s32 kbr_topic_count_replicas(struct kbr_partition *part)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state told;
 
-	if (!kbr_replica_get(part, &told, &role))
+	if (!kbr_replica_get(part, &told, NULL))
 		return READ_ONCE(part->topic->replication_factor);
 	return told.replicas.count - hweight16(told.removing);
 }

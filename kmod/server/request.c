@@ -259,7 +259,8 @@ const struct cred *kbr_request_cred(const struct kbr_request *req)
 
 s32 kbr_request_peer(const struct kbr_request *req, s64 *epoch)
 {
-	*epoch = req->conn->peer_epoch;
+	if (epoch)
+		*epoch = req->conn->peer_epoch;
 	return req->conn->peer_id;
 }
 

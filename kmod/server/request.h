@@ -202,7 +202,7 @@ void kbr_request_set_software(struct kbr_request *req, const struct kbr_str *nam
 			      const struct kbr_str *version);
 /**
  * kbr_request_peer() - identify the broker of this cluster that has authenticated on the connection
- * @epoch: out: its broker epoch
+ * @epoch: out: its broker epoch; may be NULL
  *
  * Return: the broker's node.id, or -1 for an ordinary client.
  */

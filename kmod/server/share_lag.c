@@ -62,14 +62,13 @@ void kbr_share_lag_put(struct kbr_request *req, struct kbr_partition *part, cons
 {
 	const struct kbr_share_lag lag = { .at = req->reply.len, .count = sum->count, .next = sum->next };
 	struct kbr_share_lags *lags = NULL;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	struct kbr_wire_writer *w;
 
 	kbr_put_s64(&req->reply, -1);
 	if (kbr_partition_state(part) == KBR_PARTITION_LEADER)
 		kbr_share_lag_set(req, &lag, kbr_partition_hw(part));
-	else if (kbr_replica_get(part, &state, &role) && state.leader >= 0 &&
+	else if (kbr_replica_get(part, &state, NULL) && state.leader >= 0 &&
 		 state.leader != READ_ONCE(part->topic->broker->id))
 		lags = kbr_share_lag_call(req->priv, state.leader);
 	if (!lags)

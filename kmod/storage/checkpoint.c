@@ -341,7 +341,8 @@ int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char 
 	}
 	text[got] = '\0';
 	*buf = text;
-	*len = got;
+	if (len)
+		*len = got;
 	err = 0;
 out_close:
 	kbr_file_close(file);

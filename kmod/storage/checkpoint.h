@@ -77,6 +77,7 @@ void kbr_checkpoint_replace_many(struct kbr_dir *dir, struct kbr_replacement *al
 /**
  * kbr_checkpoint_read() - read a whole small file
  * @max: most bytes accepted; larger is -EFBIG
+ * @len: may be NULL
  * Return: 0 with *@buf (kvfree() it; NUL-terminated) and *@len; -ENOMEM; -ENOENT and other I/O errors.
  */
 int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char **buf, size_t *len);

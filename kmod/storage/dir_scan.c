@@ -327,9 +327,8 @@ static bool kbr_found_drop_if_unreadable(struct kbr_log *log, char *path)
 	struct kbr_dir *dir = log->env->dir;
 	char *buf = NULL;
 	bool dropped;
-	size_t len;
 
-	dropped = path && kbr_checkpoint_read(dir, path, KBR_FOUND_TEST_MAX, &buf, &len) == -EIO &&
+	dropped = path && kbr_checkpoint_read(dir, path, KBR_FOUND_TEST_MAX, &buf, NULL) == -EIO &&
 		  !kbr_dir_unlink(dir, path);
 	kvfree(buf);
 	kfree(path);

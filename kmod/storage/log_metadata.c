@@ -83,12 +83,11 @@ int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16])
 int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16])
 {
 	char *path = kasprintf(GFP_KERNEL, "%s/" KBR_LOG_METADATA_FILE, name), *text, *id;
-	size_t len;
 	int err;
 
 	if (!path)
 		return -ENOMEM;
-	err = kbr_checkpoint_read(dir, path, 4096, &text, &len);
+	err = kbr_checkpoint_read(dir, path, 4096, &text, NULL);
 	kfree(path);
 	if (err)
 		return err;

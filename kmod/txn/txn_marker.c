@@ -104,10 +104,9 @@ static void kbr_txn_marker(const struct kbr_txn *txn, struct kbr_txn_marker *mar
 /* Address the marker to the broker that leads @part. Returns -EREMOTE if no other broker does. */
 static int kbr_txn_mark_remote(struct kbr_txn_mark *mark, struct kbr_partition *part)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
-	if (!kbr_replica_get(part, &state, &role) || state.leader < 0 ||
+	if (!kbr_replica_get(part, &state, NULL) || state.leader < 0 ||
 	    state.leader == READ_ONCE(part->topic->broker->id))
 		return -EREMOTE;
 	mark->to = state.leader;

@@ -81,12 +81,11 @@ static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_
 static bool kbr_txn_own_is_preferred(struct kbr_partition *part)
 {
 	s32 id = READ_ONCE(part->topic->broker->id);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
 	return !part->replicas ||
-	       (kbr_replica_get(part, &state, &role) && state.replicas.id[0] == id && !state.adding &&
-		kbr_id_set_has(&state.isr, id));
+	       (kbr_replica_get(part, &state, NULL) && state.replicas.id[0] == id &&
+		!state.adding && kbr_id_set_has(&state.isr, id));
 }
 
 /*

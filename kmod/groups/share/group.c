@@ -121,12 +121,12 @@ static void kbr_share_group_survey(struct kbr_broker *broker, const u8 topic_id[
 {
 	struct kbr_topic *topic = kbr_topic_lookup_id(broker, topic_id);
 	struct kbr_partition *part = topic ? kbr_topic_partition(topic, partition) : NULL;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
 	*joined = (struct kbr_share_joined) { kbr_clock_now_ms(), -1, part ? kbr_partition_leader_epoch(part) : -1 };
 	if (part && kbr_partition_serves(part) &&
-	    (!kbr_replica_get(part, &state, &role) || kbr_id_set_has(&state.isr, READ_ONCE(broker->id)))) {
+	    (!kbr_replica_get(part, &state, NULL) ||
+	     kbr_id_set_has(&state.isr, READ_ONCE(broker->id)))) {
 		/* A follower's high watermark lags. The records of open transactions become jobs later. */
 		joined->offset = kbr_txn_open_any(&part->log.txns) ? kbr_partition_stable(part) :
 								     kbr_log_end(&part->log);

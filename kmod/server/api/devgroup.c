@@ -44,10 +44,9 @@ static bool kbr_device_offsets_begin(struct kbr_request *req, struct kbr_group_r
 {
 	s16 code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	u64 guard = 0;
-	s64 epoch;
 	s32 peer;
 
-	peer = kbr_request_peer(req, &epoch);
+	peer = kbr_request_peer(req, NULL);
 	if (peer < 0)
 		req->refused = "the client is not a broker of the cluster";
 	else

@@ -51,9 +51,7 @@
 /* Does the request come from another broker, as a follower or on behalf of processes that read its /dev files? */
 static bool kbr_fetch_is_peer(const struct kbr_request *req)
 {
-	s64 epoch;
-
-	return kbr_fetch_is_replica(req) || kbr_request_peer(req, &epoch) >= 0;
+	return kbr_fetch_is_replica(req) || kbr_request_peer(req, NULL) >= 0;
 }
 
 /* Return the error for a missing topic. A client without read permission does not learn that it is missing. */
@@ -246,13 +244,12 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 {
 	struct kbr_wire_writer *w = &req->reply;
 	bool cleaned = fp->cleaned_now >= 0, tiered;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state now;
 	bool other;
 
 	if (!w->flexible)
 		return;
-	other = (ret == -EREMOTE || ret == -ESTALE) && kbr_replica_get(fp->part, &now, &role);
+	other = (ret == -EREMOTE || ret == -ESTALE) && kbr_replica_get(fp->part, &now, NULL);
 	tiered = (ret >= 0 || ret == -ERANGE) && kbr_fetch_is_replica(req) &&
 		 READ_ONCE(fp->part->log.tier.active);
 	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered + !!answer->producers_len +

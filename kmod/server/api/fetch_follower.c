@@ -27,11 +27,10 @@
 /* The follower has received the records. If it is in sync, their commit has waited for that. */
 static void kbr_fetch_note_arrival(struct kbr_fetch_part *fp, s32 follower, s64 now_ms)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state now;
 
 	if (unlikely(now_ms - fp->sent_ms >= KBR_FETCH_LATE_MS) &&
-	    kbr_replica_get(fp->part, &now, &role) && kbr_id_set_has(&now.isr, follower))
+	    kbr_replica_get(fp->part, &now, NULL) && kbr_id_set_has(&now.isr, follower))
 		kbr_cluster_peer_late(fp->topic->broker, follower, fp->sent_ms, now_ms);
 	fp->sent_ms = 0;
 }

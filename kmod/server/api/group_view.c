@@ -13,11 +13,10 @@ static enum kbr_request_state kbr_group_view_start(struct kbr_request *req)
 	struct kbr_group_place from;
 	size_t at = w->len;
 	s16 code;
-	s64 epoch;
 
 	kbr_put_s16(w, 0);
 	kbr_put_bytes_length(w, 0);
-	if (kbr_request_peer(req, &epoch) < 0) {
+	if (kbr_request_peer(req, NULL) < 0) {
 		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
 		req->refused = "the client is not a broker of the cluster";
 	} else if (kbr_group_place_check(&req->body)) {

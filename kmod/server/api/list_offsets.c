@@ -303,7 +303,6 @@ static enum kbr_request_state kbr_list_offsets_resume(struct kbr_request *req, b
 static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 {
 	struct kbr_list_offsets *list = kzalloc(sizeof(*list), GFP_KERNEL);
-	s64 epoch;
 
 	if (!list)
 		return KBR_REQUEST_CLOSE;
@@ -311,7 +310,7 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 	req->pinned = sizeof(*list);
 	INIT_LIST_HEAD(&list->syncs);
 	/* Allow waits for disk syncs only to Kafka clients. A broker asks for its /dev readers, which must not wait. */
-	if (kbr_request_peer(req, &epoch) < 0)
+	if (kbr_request_peer(req, NULL) < 0)
 		list->syncs_left = KBR_FETCH_PARTITIONS_MAX;
 	list->body = req->body;
 	list->reply_at = req->reply.len;

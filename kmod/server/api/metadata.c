@@ -210,10 +210,9 @@ static void kbr_metadata_put_own(struct kbr_request *req, struct kbr_partition *
 
 static void kbr_metadata_put_partition(struct kbr_request *req, struct kbr_partition *part)
 {
-	enum kbroker_replica_role role;
 	struct kbr_replica_state told;
 
-	if (kbr_replica_get(part, &told, &role))
+	if (kbr_replica_get(part, &told, NULL))
 		kbr_metadata_put_replicated(req, part, &told);
 	else
 		kbr_metadata_put_own(req, part);
@@ -226,7 +225,6 @@ static void kbr_metadata_put_partition(struct kbr_request *req, struct kbr_parti
 static u32 kbr_metadata_count(struct kbr_topic *topic)
 {
 	u32 i, from, count = kbr_topic_partitions(topic);
-	enum kbroker_replica_role role;
 	struct kbr_replica_state told;
 	s64 added_ms;
 
@@ -238,7 +236,7 @@ static u32 kbr_metadata_count(struct kbr_topic *topic)
 		return count;
 	from = READ_ONCE(topic->added_from);
 	for (i = from; i < count; i++)
-		if (!kbr_replica_get(kbr_topic_partition(topic, i), &told, &role))
+		if (!kbr_replica_get(kbr_topic_partition(topic, i), &told, NULL))
 			return from;
 	return count;
 }

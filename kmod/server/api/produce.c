@@ -181,7 +181,6 @@ struct kbr_produce_result {
 static size_t kbr_produce_hint(struct kbr_request *req, struct kbr_partition *part, size_t at)
 {
 	struct kbr_produce_state *state = req->priv;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state now;
 	struct {
 		u8 tag, len;
@@ -189,8 +188,9 @@ static size_t kbr_produce_hint(struct kbr_request *req, struct kbr_partition *pa
 		u8 tags;
 	} __packed hint = { .tag = KBR_TAG_PRODUCE_CURRENT_LEADER, .len = 2 * sizeof(s32) + 1 };
 
-	if (req->header.version < KBR_PRODUCE_HINTS || !part || !kbr_replica_get(part, &now, &role) ||
-	    now.leader < 0 || now.leader == READ_ONCE(part->topic->broker->id))
+	if (req->header.version < KBR_PRODUCE_HINTS || !part ||
+	    !kbr_replica_get(part, &now, NULL) || now.leader < 0 ||
+	    now.leader == READ_ONCE(part->topic->broker->id))
 		return 0;
 	hint.leader = cpu_to_be32(now.leader);
 	hint.epoch = cpu_to_be32(now.leader_epoch);
@@ -315,9 +315,8 @@ static noinline int kbr_produce_check_expansion(const struct kbr_request *req, c
 						const void *buf, const char **why)
 {
 	struct kbr_produce_state *state = req->priv;
-	s64 epoch;
 
-	if (kbr_request_peer(req, &epoch) >= 0)
+	if (kbr_request_peer(req, NULL) >= 0)
 		return 0;
 	*why = "too many batches that expand to more than 1 MiB are waiting; try again";
 	if (kbr_unpack_turn_is_crowded() && kbr_unpacked_size(batch, buf) > KBR_UNPACKED_SMALL)

@@ -65,9 +65,8 @@ static s16 kbr_replicas_code(int err)
 static bool kbr_elect_is_done(struct kbr_partition *part, s8 type)
 {
 	struct kbr_replica_state told;
-	enum kbroker_replica_role role;
 
-	if (!kbr_replica_get(part, &told, &role))
+	if (!kbr_replica_get(part, &told, NULL))
 		return kbr_partition_state(part) == KBR_PARTITION_LEADER;
 	return type == KBR_ELECT_UNCLEAN ? told.leader >= 0 :
 					   told.replicas.count && told.leader == told.replicas.id[0];
@@ -343,11 +342,10 @@ static void kbr_reassign_put_some(struct kbr_wire_writer *w, const struct kbr_id
 static bool kbr_reassign_put(struct kbr_request *req, struct kbr_partition *part)
 {
 	struct kbr_wire_writer *w = &req->reply;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state told;
 	u16 all;
 
-	if (!kbr_replica_get(part, &told, &role) || !(told.adding | told.removing))
+	if (!kbr_replica_get(part, &told, NULL) || !(told.adding | told.removing))
 		return false;
 	all = GENMASK(told.replicas.count - 1, 0);
 	kbr_put_s32(w, (s32)part->index);

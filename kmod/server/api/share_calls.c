@@ -28,8 +28,7 @@ static enum kbr_request_state kbr_share_calls_resume(struct kbr_request *req, bo
 static enum kbr_request_state kbr_share_calls_start(struct kbr_request *req)
 {
 	struct kbr_share_calls_request *calls;
-	s64 epoch;
-	s32 peer = kbr_request_peer(req, &epoch);
+	s32 peer = kbr_request_peer(req, NULL);
 
 	if (peer < 0) {
 		kbr_put_count(&req->reply, 0);

@@ -109,9 +109,8 @@ static void kbr_share_reply_leader(struct kbr_request *req, const struct kbr_ses
 {
 	struct kbr_partition *part = moved && st->holder ? kbr_topic_partition(st->topic, index) : NULL;
 	struct kbr_share_request *sr = req->priv;
-	enum kbroker_replica_role role;
 	struct kbr_replica_state now;
-	bool known = part && kbr_replica_get(part, &now, &role) && now.leader >= 0;
+	bool known = part && kbr_replica_get(part, &now, NULL) && now.leader >= 0;
 
 	sr->hints |= known;
 	kbr_put_s32(&req->reply, known ? now.leader : -1);

@@ -261,12 +261,11 @@ static bool kbr_share_offsets_change(struct kbr_request *req, struct kbr_group_r
 	struct kbr_str name = kbr_get_string(&req->body);
 	bool alters = kbr_share_offsets_alters(req);
 	struct kbr_group *group;
-	s64 epoch;
 	s16 code;
 	u8 flags;
 
 	/* Brokers send this for "kbroker group reset-offsets"; a new group then gets the /dev queue defaults. */
-	flags = kbr_request_peer(req, &epoch) >= 0 ? KBR_SHARE_QUEUE | KBR_SHARE_WRITER : 0;
+	flags = kbr_request_peer(req, NULL) >= 0 ? KBR_SHARE_QUEUE | KBR_SHARE_WRITER : 0;
 	group = kbr_group_request_find(req, &name, alters, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (group)
 		code = kbr_share_offsets_read(req, greq);

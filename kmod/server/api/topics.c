@@ -698,10 +698,8 @@ const struct kbr_handler kbr_handle_create_partitions =
 /* Compacted topics are protected from clients. Other brokers only forward the kbroker command. */
 static bool kbr_delete_records_is_barred(struct kbr_request *req, const struct kbr_topic *topic)
 {
-	s64 epoch;
-
 	if (!READ_ONCE(topic->config.log.compact) || READ_ONCE(topic->config.log.retain) ||
-	    READ_ONCE(topic->broker->config.delete_compacted) || kbr_request_peer(req, &epoch) >= 0)
+	    READ_ONCE(topic->broker->config.delete_compacted) || kbr_request_peer(req, NULL) >= 0)
 		return false;
 	/* The response has no field for a message. */
 	pr_warn_ratelimited("%s: DeleteRecords refused for compacted topic %s; delete.records.compacted.enable=true permits it\n",

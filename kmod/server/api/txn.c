@@ -148,9 +148,8 @@ static bool kbr_add_get_producer(struct kbr_request *req, struct kbr_txn_who *wh
 {
 	bool list = req->header.version >= KBR_ADD_LIST;
 	struct kbr_wire_reader r = req->body;
-	s64 epoch;
 
-	if (list && (kbr_request_peer(req, &epoch) >= 0 || kbr_get_count(&r) != 1))
+	if (list && (kbr_request_peer(req, NULL) >= 0 || kbr_get_count(&r) != 1))
 		return false;
 	kbr_txn_get_who(&r, who);
 	if (list && kbr_get_bool(&r))	/* verify_only */

@@ -278,10 +278,9 @@ static enum kbr_request_state kbr_txn_peer_run(struct kbr_request *req, bool exp
 static enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
 {
 	struct kbr_txn_peer *peer;
-	s64 epoch;
 	u32 count;
 
-	if (kbr_request_peer(req, &epoch) < 0 &&
+	if (kbr_request_peer(req, NULL) < 0 &&
 	    !kbr_request_may_admin(req, KBR_ACL_CLUSTER_ACTION))
 		return kbr_txn_peer_answer(req, NULL, KBR_KAFKA_CLUSTER_AUTHORIZATION);
 	count = kbr_txn_peer_read(req, NULL);

@@ -90,7 +90,8 @@ int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char 
 	if (dir->len > max)
 		return -EFBIG;
 	*buf = copy_of(dir->text, dir->len);
-	*len = dir->len;
+	if (len)
+		*len = dir->len;
 	return 0;
 }
 
