@@ -416,7 +416,7 @@ static const struct kbr_field init_producer_id_request[] = {
 
 /* AddPartitionsToTxn 0-4; version 4 is for brokers */
 
-static const struct kbr_field add_partitions_to_txn_request_topic[] = {
+static const struct kbr_field named_partitions[] = {
 	FIELD("name", STRING),
 	LIST("partitions", S32, MOST(PARTS)),
 	END
@@ -428,15 +428,15 @@ static const struct kbr_field add_partitions_to_txn_request[] = {
 		       FIELD("producer_id", S64),
 		       FIELD("producer_epoch", S16),
 		       FIELD("verify_only", BOOL),
-		       ARRAY("topics", MOST(NAMES), AS(add_partitions_to_txn_request_topic)))),
+		       ARRAY("topics", MOST(NAMES), AS(named_partitions)))),
 	FIELD_IN("transactional_id", STRING, 0, 3),
 	FIELD_IN("producer_id", S64, 0, 3),
 	FIELD_IN("producer_epoch", S16, 0, 3),
-	ARRAY_IN("topics", 0, 3, MOST(NAMES), AS(add_partitions_to_txn_request_topic)),
+	ARRAY_IN("topics", 0, 3, MOST(NAMES), AS(named_partitions)),
 	END
 };
 
-static const struct kbr_field txn_response_topic[] = {
+static const struct kbr_field partition_errors[] = {
 	FIELD("name", STRING),
 	ARRAY("partitions",
 	      OF(FIELD("partition", S32),
@@ -449,8 +449,8 @@ static const struct kbr_field add_partitions_to_txn_response[] = {
 	FIELD_SINCE("error", S16, 4),
 	ARRAY_SINCE("transactions", 4,
 		    OF(FIELD("transactional_id", STRING),
-		       ARRAY("topics", AS(txn_response_topic)))),
-	ARRAY_IN("topics", 0, 3, AS(txn_response_topic)),
+		       ARRAY("topics", AS(partition_errors)))),
+	ARRAY_IN("topics", 0, 3, AS(partition_errors)),
 	END
 };
 
@@ -479,7 +479,7 @@ static const struct kbr_field write_txn_markers_request[] = {
 	      OF(FIELD("producer_id", S64),
 		 FIELD("producer_epoch", S16),
 		 FIELD("transaction_result", BOOL),
-		 ARRAY("topics", MOST(NAMES), AS(add_partitions_to_txn_request_topic)),
+		 ARRAY("topics", MOST(NAMES), AS(named_partitions)),
 		 FIELD("coordinator_epoch", S32),
 		 FIELD_SINCE("transaction_version", S8, 2))),
 	END
@@ -488,7 +488,7 @@ static const struct kbr_field write_txn_markers_request[] = {
 static const struct kbr_field write_txn_markers_response[] = {
 	ARRAY("markers",
 	      OF(FIELD("producer_id", S64),
-		 ARRAY("topics", AS(txn_response_topic)))),
+		 ARRAY("topics", AS(partition_errors)))),
 	END
 };
 
@@ -625,11 +625,7 @@ static const struct kbr_field offset_delete_request[] = {
 static const struct kbr_field offset_delete_response[] = {
 	FIELD("error", S16),
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics",
-	      OF(FIELD("name", STRING),
-		 ARRAY("partitions",
-		       OF(FIELD("partition", S32),
-			  FIELD("error", S16))))),
+	ARRAY("topics", AS(partition_errors)),
 	END
 };
 
@@ -660,12 +656,6 @@ static const struct kbr_field create_acls_request[] = {
 
 static const struct kbr_field delete_acls_request[] = {
 	ARRAY("filters", MOST(NAMES), AS(acl_filter)),
-	END
-};
-
-static const struct kbr_field named_partitions[] = {
-	FIELD("name", STRING),
-	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -872,9 +862,7 @@ static const struct kbr_field share_heartbeat_request[] = {
 static const struct kbr_field share_offsets_request[] = {
 	ARRAY("groups", MOST(NAMES),
 	      OF(FIELD("group", STRING),
-		 NULLABLE_ARRAY("topics", 0, MOST(NAMES),
-				OF(FIELD("name", STRING),
-				   LIST("partitions", S32, MOST(PARTS)))))),
+		 NULLABLE_ARRAY("topics", 0, MOST(NAMES), AS(named_partitions)))),
 	END
 };
 
