@@ -746,10 +746,9 @@ static void kbr_forward_seal(struct kbr_forward_sent *sent, s64 id, s16 epoch, s
 	kbr_batch_seal_header(sent->header, sent->records, sent->size - sizeof(sent->header));
 }
 
-/* Like kbr_forward_take(), but if @stream is NULL, pick from any stream of the route's leader. */
-static struct kbr_forward_sent *kbr_forward_take_any(struct kbr_broker *broker,
-						     struct kbr_forward_stream *stream,
-						     struct kbr_forward_route *route)
+struct kbr_forward_sent *kbr_forward_take(struct kbr_broker *broker,
+					  struct kbr_forward_stream *stream,
+					  struct kbr_forward_route *route)
 {
 	struct kbr_forward_sent *sent = kzalloc(sizeof(*sent), GFP_KERNEL);
 	struct kbr_forwards *fw = broker->forwards;
@@ -792,19 +791,12 @@ static struct kbr_forward_sent *kbr_forward_take_any(struct kbr_broker *broker,
 	return sent;
 }
 
-struct kbr_forward_sent *kbr_forward_take(struct kbr_broker *broker,
-					  struct kbr_forward_stream *stream,
-					  struct kbr_forward_route *route)
-{
-	return kbr_forward_take_any(broker, stream, route);
-}
-
 struct kbr_forward_sent *kbr_forward_next(struct kbr_broker *broker,
 					  struct kbr_forward_route *route)
 {
 	if (route->requests >= KBR_FORWARD_REQUESTS_MAX)
 		return NULL;
-	return kbr_forward_take_any(broker, NULL, route);
+	return kbr_forward_take(broker, NULL, route);
 }
 
 void kbr_forward_route_init(struct kbr_forward_route *route, s32 leader)

@@ -127,7 +127,10 @@ void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_batch *b
 void kbr_forward_free_batches(struct list_head *dead);
 void kbr_forward_kick(struct kbr_forward_stream *stream, s32 leader);
 
-/** kbr_forward_take() - the next batch of @stream for @route, or NULL */
+/**
+ * kbr_forward_take() - the next batch of @stream for @route, or NULL
+ * @stream: NULL for any stream of the route's leader
+ */
 struct kbr_forward_sent *kbr_forward_take(struct kbr_broker *broker,
 					  struct kbr_forward_stream *stream,
 					  struct kbr_forward_route *route);

@@ -165,12 +165,7 @@ static ssize_t kbr_zstd_size(const u8 *src, size_t len, size_t max)
 	return min_t(u64, most, max);
 }
 
-static ssize_t kbr_zstd_expand(const u8 *src, size_t len, u8 *dst, size_t dst_size)
-{
-	return kbr_lib_zstd(src, len, dst, dst_size);
-}
-
 const struct kbr_unpacker kbr_zstd_unpacker = {
 	.size = kbr_zstd_size,
-	.expand = kbr_zstd_expand,
+	.expand = kbr_lib_zstd,
 };
