@@ -160,8 +160,7 @@ static void kbr_fs_refresh_root(struct inode *inode)
 
 	WRITE_ONCE(inode->i_uid, broker ? READ_ONCE(broker->uid) : GLOBAL_ROOT_UID);
 	WRITE_ONCE(inode->i_gid, broker ? READ_ONCE(broker->gid) : GLOBAL_ROOT_GID);
-	if (broker)
-		kbr_broker_put(broker);
+	kbr_broker_put(broker);
 }
 
 static int kbr_fs_dir_permission(struct mnt_idmap *idmap, struct inode *dir, int mask)
@@ -612,8 +611,7 @@ static void kbr_fs_evict_inode(struct inode *inode)
 	clear_inode(inode);
 	if (kbr_fs_is_group(inode))
 		kbr_devnode_put_minor(iminor(inode));
-	if (topic)
-		kbr_topic_put(topic);
+	kbr_topic_put(topic);
 }
 
 static int kbr_fs_statfs(struct dentry *dentry, struct kstatfs *buf)

@@ -89,8 +89,7 @@ int kbroker_nl_dump_done(struct netlink_callback *cb)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
 
-	if (dump->broker)
-		kbr_broker_put(dump->broker);
+	kbr_broker_put(dump->broker);
 	kbr_nl_view_free(dump->view);
 	kbr_txn_put(dump->txn);
 	kfree(dump->text);

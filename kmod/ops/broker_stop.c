@@ -188,8 +188,7 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 		pr_warn("%s: failed to stop cleanly (%d); the logs will be recovered at the next startup\n",
 			broker->name, err);
 	kbr_stop_drop_topics(broker);
-	if (broker->lock_file)
-		kbr_file_close(broker->lock_file);
+	kbr_file_close(broker->lock_file);
 	broker->lock_file = NULL;
 	return logs.unsynced ? -EIO : 0;
 }

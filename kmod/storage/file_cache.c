@@ -72,10 +72,8 @@ unsigned int kbr_file_cache_count(struct kbr_file_cache *cache)
 
 static void kbr_files_free(struct kbr_files *files)
 {
-	if (files->index)
-		kbr_file_close(files->index);
-	if (files->time)
-		kbr_file_close(files->time);
+	kbr_file_close(files->index);
+	kbr_file_close(files->time);
 	kbr_file_close(files->log);
 	kfree_rcu(files, rcu);
 }

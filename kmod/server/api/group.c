@@ -404,8 +404,7 @@ static bool kbr_leave_begin(struct kbr_request *req, struct kbr_group_request *g
 	else if (version >= 3)
 		kbr_put_count(&req->reply, 0);
 	kbr_put_tags(&req->reply);
-	if (group)
-		kbr_group_put(group);
+	kbr_group_put(group);
 	return true;
 }
 

@@ -344,8 +344,7 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_request *gr
 	count_at = kbr_put_open_count(w);
 	while (!kbr_request_is_futile(req)) {
 		group = kbr_group_next(broker, &name);
-		if (last)
-			kbr_group_put(last);
+		kbr_group_put(last);
 		last = group;
 		if (!group)
 			break;
@@ -353,8 +352,7 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_request *gr
 		name = kbr_group_name(group);
 		count += kbr_list_put_group(req, group, &filter);
 	}
-	if (last)
-		kbr_group_put(last);
+	kbr_group_put(last);
 	/* If the broker is stopping, the list may be incomplete. */
 	if (kbr_groups_ready(broker, false) == -ENODEV)
 		kbr_wire_writer_patch_s16(w, code_at, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);

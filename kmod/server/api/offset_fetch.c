@@ -274,8 +274,7 @@ static s16 kbr_offset_fetch_group(struct kbr_request *req, const struct kbr_str 
 	} else {
 		kbr_offset_fetch_all(req, group);
 	}
-	if (group)
-		kbr_group_put(group);
+	kbr_group_put(group);
 	return greq->unsettled ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : code;
 }
 
