@@ -58,7 +58,6 @@ struct kbr_server;
 struct kbr_shares;
 struct kbr_devgroup_outbox;
 struct kbr_start;
-struct kbr_topic;
 struct kbr_txns;
 struct kbr_users;
 struct kbr_mappings;

@@ -13,7 +13,6 @@
  * epochs in which records were appended and synced.
  */
 #include <linux/bsearch.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
 #include <linux/srcu.h>

@@ -189,8 +189,6 @@ struct kbr_peer_stats {
 	u64 late_ms;
 };
 
-struct kbr_cluster;
-
 /** kbr_cluster_check_config() - check that @config is allowed in a cluster; 0, -EINVAL or -EOPNOTSUPP */
 int kbr_cluster_check_config(const struct kbr_broker_config *config, struct kbr_refusal *why);
 /** kbr_cluster_is_member() - does @broker belong to a cluster? Once true it stays so */

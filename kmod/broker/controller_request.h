@@ -19,7 +19,6 @@
 #include <linux/types.h>
 #include <linux/kbroker_netlink.h>
 
-#include "broker/cluster.h"
 #include "broker/entry.h"
 #include "broker/topic.h"
 

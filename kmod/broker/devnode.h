@@ -10,8 +10,6 @@
 #include <linux/types.h>
 #include <linux/uidgid.h>
 
-#include "base/limits.h"
-
 /*
  * A ".now" device node reads only up to the log end at the time of open(). It has the same device number as the
  * ordinary node, and is recognized by this bit in its inode number.

@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "base/offload.h"
-#include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "broker/partition_read.h"
 #include "broker/partition_txn.h"

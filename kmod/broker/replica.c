@@ -4,7 +4,6 @@
  * replica_isr.c decides which followers are in sync, replica_follow.c appends the records
  * that a follower has fetched, and with replica_resign.c a leader steps down.
  */
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/slab.h>

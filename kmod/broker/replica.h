@@ -31,7 +31,6 @@
 #include "broker/cluster.h"
 #include "broker/partition.h"
 
-struct kbr_cluster;
 struct kbr_link_part;
 
 bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);

@@ -30,7 +30,6 @@
 #include <linux/srcu.h>
 #include <linux/string.h>
 
-#include "base/clock.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"

@@ -17,7 +17,6 @@
 #include "broker/broker.h"
 #include "broker/devnode.h"
 #include "broker/pause.h"
-#include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "chardev/async.h"
 #include "chardev/chardev.h"
@@ -36,7 +35,6 @@
 #include "chardev/splice.h"
 #include "chardev/write.h"
 #include "chardev/writer.h"
-#include "devtxns/devtxn_read.h"
 #include "fs/kbrokerfs.h"
 #include "kbr_compat.h"
 

@@ -42,7 +42,6 @@
 #include "codec/compress/unpack.h"
 #include "codec/proto/proto.h"
 #include "codec/record.h"
-#include "devgroups/devgroup.h"
 #include "devtxns/devtxn.h"
 #include "remote/forward.h"
 #include "remote/read.h"

@@ -4,7 +4,6 @@
  *
  * Kafka encodes headers with variable-length numbers, the device with fixed-size ones: this file converts between them.
  */
-#include <linux/overflow.h>
 #include <linux/string.h>
 
 #include "base/clock.h"

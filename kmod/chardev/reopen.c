@@ -31,8 +31,6 @@
 #include "base/cred.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
-#include "broker/pause.h"
-#include "broker/replica.h"
 #include "broker/replica_defer.h"
 #include "chardev/member.h"
 #include "chardev/open.h"

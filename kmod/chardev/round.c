@@ -13,7 +13,6 @@
 #include <linux/uio.h>
 
 #include "broker/partition_write.h"
-#include "broker/replica.h"
 #include "chardev/batch.h"
 #include "chardev/open.h"
 #include "chardev/pause.h"

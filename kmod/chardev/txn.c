@@ -11,7 +11,6 @@
 #include <linux/seq_file.h>
 #include <linux/uaccess.h>
 
-#include "broker/cluster.h"
 #include "chardev/lines.h"
 #include "chardev/member.h"
 #include "chardev/open.h"

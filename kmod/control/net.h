@@ -17,7 +17,6 @@
 #include "base/limits.h"
 
 struct kbr_broker;
-struct kbr_op;
 
 /**
  * struct kbr_pause - the restart of a namespace's broker (broker/pause.h)

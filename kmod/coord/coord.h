@@ -26,7 +26,6 @@
 struct kbr_batch;
 struct kbr_broker;
 struct kbr_coord;
-struct kbr_partition;
 struct kbr_record;
 struct kbr_topic;
 

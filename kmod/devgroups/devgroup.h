@@ -38,7 +38,6 @@
 #include <linux/workqueue.h>
 
 #include "broker/topic.h"
-#include "codec/wire.h"
 #include "groups/group_devices.h"
 
 struct kbroker_progress;

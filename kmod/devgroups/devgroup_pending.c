@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "codec/kafka_error.h"
-#include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_pending.h"

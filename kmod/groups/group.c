@@ -8,7 +8,6 @@
 
 #include "base/clock.h"
 #include "base/tree.h"
-#include "broker/cluster.h"
 #include "control/hooks.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"

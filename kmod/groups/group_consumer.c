@@ -13,8 +13,6 @@
  *
  * The caller passes the current time as an argument, as in group_classic.c.
  */
-#include <linux/mm.h>
-#include <linux/slab.h>
 #include <linux/string.h>
 
 #include "broker/cluster.h"

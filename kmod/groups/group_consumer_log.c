@@ -4,7 +4,6 @@
  * records of their own (codec/proto/consumer_record.h). A change marks the affected records dirty, and the next
  * append of the group writes them, all in one batch.
  */
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 

@@ -8,9 +8,7 @@
  * member epoch, and the broker assigns their partitions. When the last member of the new protocol has left, and the
  * others have reached their targets, the group becomes classic again.
  */
-#include <linux/mm.h>
 #include <linux/sizes.h>
-#include <linux/slab.h>
 #include <linux/string.h>
 
 #include "codec/proto/consumer_record.h"

@@ -4,7 +4,6 @@
  * assignments that the group's assignor computes from these subscriptions.
  */
 #include <linux/bsearch.h>
-#include <linux/mm.h>
 #include <linux/overflow.h>
 #include <linux/sizes.h>
 #include <linux/slab.h>

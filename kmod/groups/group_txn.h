@@ -15,7 +15,6 @@ struct kbr_groups;
 struct kbr_partition;
 struct kbr_produce;
 struct kbr_txn_marker;
-struct list_head;
 
 /**
  * struct kbr_group_producer - the producer in whose transaction offsets are committed

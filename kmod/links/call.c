@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Sends calls to another broker, one at a time. The callers build them and handle the responses (remote/call.h). */
-#include "codec/proto/proto.h"
 #include "links/fetcher.h"
 #include "remote/call.h"
 

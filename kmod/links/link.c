@@ -12,7 +12,6 @@
  * other node, and both hand the encrypted socket to their kernels. The rest is the same.
  */
 #include <linux/inet.h>
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/random.h>
 #include <linux/ratelimit.h>

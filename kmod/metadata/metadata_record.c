@@ -6,7 +6,6 @@
  * of the attributes are little-endian on every machine. metadata.c has the
  * log.
  */
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 #include <net/netlink.h>

@@ -13,7 +13,6 @@
 
 #include "codec/dead_letter.h"
 #include "groups/group_config.h"
-#include "groups/share/store.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "netlink/nl_deferred.h"

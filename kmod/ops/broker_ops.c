@@ -29,7 +29,6 @@
 #include "ops/broker_start.h"
 #include "ops/broker_stop.h"
 #include "ops/cleaner.h"
-#include "ops/entry_ops.h"
 #include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "ops/own_files.h"

@@ -19,7 +19,6 @@
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
 #include "groups/share/group.h"
-#include "groups/share/store.h"
 #include "kbr_workqueue.h"
 #include "ops/group_ops.h"
 #include "ops/group_remote.h"

@@ -16,7 +16,6 @@
 #include "broker/replica_defer.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
-#include "groups/group_config.h"
 #include "groups/group_internal.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"

@@ -7,7 +7,6 @@
 #ifndef _KBR_OPS_GROUP_VIEW_H
 #define _KBR_OPS_GROUP_VIEW_H
 
-#include "base/refusal.h"
 #include "codec/proto/group_wire.h"
 
 struct kbr_broker;

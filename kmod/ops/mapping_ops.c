@@ -5,7 +5,6 @@
 
 #include "auth/user.h"
 #include "broker/broker.h"
-#include "broker/cluster.h"
 #include "control/op.h"
 #include "ops/entry_submit.h"
 #include "ops/mapping_ops.h"

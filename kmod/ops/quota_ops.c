@@ -5,7 +5,6 @@
 
 #include "base/host.h"
 #include "broker/broker.h"
-#include "broker/cluster.h"
 #include "control/op.h"
 #include "ops/entry_submit.h"
 #include "ops/quota_ops.h"

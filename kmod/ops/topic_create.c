@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Creates topics, new or undeleted ones; topic_ops.c says how such an operation runs. */
 #include <linux/kbroker_netlink.h>
-#include <linux/slab.h>
 #include <linux/uuid.h>
 
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
-#include "broker/devnode.h"
 #include "broker/mode.h"
 #include "broker/partition_life.h"
 #include "broker/partition_txn.h"

@@ -4,13 +4,11 @@
 
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
-#include "broker/devnode.h"
 #include "broker/replica.h"
 #include "broker/trash_record.h"
 #include "groups/group_expiry.h"
 #include "ops/topic_delete.h"
 #include "ops/topic_ops_internal.h"
-#include "ops/undelete.h"
 
 static int kbr_topic_ask_delete(struct kbr_topic *topic, bool now, u32 *op_id,
 				struct kbr_refusal *why)

@@ -8,7 +8,6 @@
 #include <linux/printk.h>
 #include <linux/slab.h>
 
-#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"

@@ -7,7 +7,6 @@
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/metadata.h"
-#include "ops/broker_ops.h"
 #include "ops/topic_ops.h"
 
 struct kbr_kept;

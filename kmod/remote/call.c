@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Calls to other brokers; see call.h. The fetcher has the connections. */
 #include <linux/jiffies.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "broker/broker.h"

@@ -3,7 +3,6 @@
  * Streams of batches that wait for the leaders of their partitions; see forward.h. The fetcher has the connections: it
  * takes batches and reports the results. forward_local.c appends them here if this broker becomes the leader.
  */
-#include <linux/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/string.h>

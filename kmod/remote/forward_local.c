@@ -4,7 +4,6 @@
  * their order and their sequence numbers, since the previous leader may already have appended them. One batch at a
  * time is enough: only the backlog takes this path.
  */
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 

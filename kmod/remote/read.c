@@ -6,7 +6,6 @@
  * A response is shared by all readers that need its records, and is freed as soon as they have copied them.
  */
 #include <linux/jiffies.h>
-#include <linux/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 

@@ -19,7 +19,6 @@
  * broker's counter, so a connection reports small changes only at the end of a run.
  */
 #include <linux/cred.h>
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/slab.h>

@@ -8,8 +8,6 @@
  */
 #include <linux/slab.h>
 
-#include "broker/cluster.h"
-#include "groups/share/store.h"
 #include "server/group_request.h"
 
 /* How long a request waits for the groups to be loaded before the client is told to retry, ms */

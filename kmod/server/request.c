@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Helpers for request handlers: cached permission checks, topic lookup, reply slices and connection properties. */
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 

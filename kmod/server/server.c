@@ -14,7 +14,6 @@
 #include "broker/cluster.h"
 #include "control/event.h"
 #include "kbr_workqueue.h"
-#include "ops/entry_ops.h"
 #include "server/fetch_session.h"
 #include "server/server.h"
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Shared by the requests of transactional producers; see txn_request.h. */
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/client_memory.h"

@@ -16,7 +16,6 @@
 #include "storage/file.h"
 
 struct kbr_log;
-struct kbr_log_env;
 struct kbr_segment;
 
 /**

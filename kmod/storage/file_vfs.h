@@ -14,7 +14,6 @@
 struct buffer_head;
 struct cred;
 struct inode;
-struct mem_cgroup;
 
 #define KBR_VFS_FILE_MODE	0640
 #define KBR_VFS_PRIVATE_MODE	0600

@@ -10,7 +10,6 @@
 #include <linux/slab.h>
 
 #include "storage/checkpoint.h"
-#include "storage/clean.h"
 #include "storage/log_internal.h"
 
 static int kbr_close_trim(struct kbr_log *log)

@@ -235,7 +235,6 @@ char *kbr_log_marker_path(const char *name, u64 token);
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
 /* log_producers.c */
-struct kbr_producer_hit;
 /**
  * kbr_log_find_original_locked() - look for the batch that @retry repeats
  * @hit: in: the offsets to search; out: the original

@@ -14,7 +14,6 @@
 #include <linux/err.h>
 #include <linux/kernel.h>
 #include <linux/sched.h>
-#include <linux/slab.h>
 
 #include "base/limits.h"
 #include "codec/compress/unpack.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* __transaction_state, the compacted topic that stores transactional ids. An id's last record is its state. */
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 

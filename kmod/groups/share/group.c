@@ -12,7 +12,6 @@
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
 #include "groups/share/log.h"
-#include "groups/share/store.h"
 
 const char *kbr_share_group_why(s16 code)
 {

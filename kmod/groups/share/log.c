@@ -11,7 +11,6 @@
 
 #include "base/tree.h"
 #include "codec/share_state.h"
-#include "groups/group_config.h"
 #include "groups/group_log.h"
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"

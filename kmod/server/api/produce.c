@@ -17,7 +17,6 @@
  * this broker still leads. Without one, its error is corrected to NOT_LEADER_OR_FOLLOWER.
  */
 #include <linux/ktime.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 

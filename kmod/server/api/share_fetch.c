@@ -6,14 +6,12 @@
  * so no acquisition lock times out during that wait. It responds as soon as it has acquired any record, with whole
  * batches from the page cache.
  */
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/error.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "groups/group_config.h"
-#include "groups/share/store.h"
 #include "server/admin.h"
 #include "server/server.h"
 #include "share/holder.h"

@@ -6,10 +6,7 @@
 #include <linux/ctype.h>
 
 #include "broker/cluster.h"
-#include "groups/group_consumer.h"
-#include "groups/share/store.h"
 #include "server/admin.h"
-#include "server/group_request.h"
 
 /* First version with features */
 #define KBR_VERSIONS_FEATURES		3
