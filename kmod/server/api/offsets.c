@@ -113,7 +113,7 @@ static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_req
 		memcpy(offset->topic_id, key.id, sizeof(offset->topic_id));
 		offset->expire_ms = expire_ms;
 		offset->writer = writer;
-		offset->reset = req->conn->peer_id >= 0;
+		offset->reset = kbr_request_peer(req, NULL) >= 0;
 		offset->code = code;
 		kbr_offsets_get(req, &req->body, offset);
 	}
