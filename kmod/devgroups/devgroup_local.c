@@ -9,6 +9,7 @@
 #include <linux/slab.h>
 
 #include "base/user_limit.h"
+#include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_local.h"
