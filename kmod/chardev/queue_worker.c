@@ -21,6 +21,9 @@ struct kbr_open_queue *kbr_jobs_create(struct kbr_open *open, struct kbr_topic *
 	struct kbr_open_queue *queue;
 	int err;
 
+	/* A leader of 0.7.0 creates dead-letter topics only for an administrator or this owner. */
+	if (uid_eq(current_fsuid(), READ_ONCE(topic->uid)) && !str_has_prefix(topic->name, "dlq."))
+		flags |= KBR_SHARE_OWNER;
 	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
 	if (!queue)
 		return ERR_PTR(-ENOMEM);

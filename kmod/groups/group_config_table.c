@@ -27,7 +27,7 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	  GROUP(consumer_session_ms), 1, INT_MAX },
 	/*
 	 * Whether the dead-letter topic is created automatically if it does not exist. Setting this
-	 * to ``true`` also lifts the limit of 64 such topics for one topic of jobs.
+	 * to ``true`` also lifts the limit on the number of such topics.
 	 * Kafka: a config of the cluster, and ``false`` by default.
 	 */
 	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL,
@@ -100,8 +100,8 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	  GROUP(jobs_max), 1, KBR_SHARE_JOBS_MAX },
 	/*
 	 * The maximum number of jobs in a partition that are waiting for their delivery time, for
-	 * an earlier job with the same key, for a retry, or for their dead letter. At the limit,
-	 * the group reads no further in the partition.
+	 * an earlier job with the same key, or for a retry. At the limit, the group reads no
+	 * further in the partition.
 	 * Unit: jobs
 	 * Kafka: has no such config.
 	 */
@@ -340,7 +340,7 @@ static void kbr_group_config_fill(struct kbr_group_config *config,
 	if (config->dead_topic[0] && !(flags & KBR_SHARE_QUEUE) &&
 	    !kbr_config_set_get(set, "errors.deadletterqueue.copy.record.enable"))
 		config->dead_copy = false;
-	config->dead_limited = !(flags & KBR_SHARE_MAY_CREATE) && !config->dead_topic[0] &&
+	config->dead_limited = !(flags & KBR_SHARE_MAY_CREATE) &&
 		!kbr_config_set_get(set, "errors.deadletterqueue.auto.create.topics.enable");
 }
 

@@ -416,7 +416,8 @@ static bool kbr_group_view_runs(struct kbr_group_viewing *v, struct kbr_group *g
 	if (part && !kbr_share_group_check_locked(group))
 		head = kbr_share_entry_find(group, topic->id, part->index);
 	if (head)
-		count = kbr_share_pages_runs(group, head, from, v->runs, ARRAY_SIZE(v->runs), &sum);
+		count = kbr_share_pages_runs(group, head, from, true, v->runs,
+					     ARRAY_SIZE(v->runs), &sum);
 	kbr_group_unlock(group);
 	/* If a crash has cut the log, the records that took the lost offsets are new jobs (J15). */
 	if (sum.next >= 0 && kbr_partition_state(part) == KBR_PARTITION_LEADER)

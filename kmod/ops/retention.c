@@ -153,7 +153,9 @@ static void kbr_retention_release_part(struct kbr_release *pass, struct kbr_part
 	srcu_read_unlock(&broker->io, idx);
 	if (behind && kbr_log_floor(&part->log) > max(floor, first->offset))
 		kbr_retention_report_overtaken(part, first->group);
-	if (unlimited->offset < holds.overdue && kbr_retention_is_behind(part, unlimited))
+	/* On a low disk, a recent hold must not hide an unlimited one that follows it. */
+	if ((unlimited->offset < holds.overdue || (all->space && recent->offset < holds.overdue)) &&
+	    kbr_retention_is_behind(part, unlimited))
 		kbr_retention_note(pass, all->space ? KBROKER_HOLD_STATE_REFUSING :
 				   KBROKER_HOLD_STATE_UNLIMITED, unlimited->group);
 	else if (first->offset < holds.overdue && behind)

@@ -28,9 +28,11 @@
 #define KBR_DEAD_CREATE_MS	10000
 /*
  * Any reader can start a group, so a topic gets only this many dead letter topics unless an
- * administrator allows more. A pause in ms lets each appear before they are counted again.
+ * administrator allows more. The groups of mere readers stop early, and leave room for the others.
+ * A pause in ms lets each topic appear before they are counted again.
  */
-#define KBR_DEAD_TOPICS_MAX	64
+#define KBR_DEAD_TOPICS_MAX	1024
+#define KBR_DEAD_TOPICS_READERS	64
 #define KBR_DEAD_TOPICS_MS	500
 
 /**
@@ -61,6 +63,9 @@ struct kbr_dead_write {
  * @backoff: delay before the next round
  * @why: buffer for kbr_share_part.stuck
  * @name: name of the dead letter topic
+ * @named: @name is configured, which only an administrator can do
+ * @limited: kbr_group_config.dead_limited
+ * @openers: the queue's KBR_SHARE_OPENERS; 0 if its users may only read the jobs
  * @target: the partition that receives the letters, with a reference on its topic; or NULL
  * @count: entries of @writes
  * @writes: the letters in flight
@@ -72,6 +77,9 @@ struct kbr_dead_letters {
 	struct kbr_backoff backoff;
 	char why[512];
 	char name[KBR_TOPIC_NAME_MAX + 1];
+	bool named;
+	bool limited;
+	u8 openers;
 	struct kbr_partition *target;
 	u32 count;
 	struct kbr_dead_write writes[KBR_DEAD_LETTERS_MAX];
@@ -111,9 +119,8 @@ static int kbr_dead_topic_configs(struct kbr_broker *broker, const struct kbr_to
 	return err;
 }
 
-/* Create the dead letter topic, or configure it if it exists. @guard: give it the jobs' rights. */
-static void kbr_dead_topic_set_up(struct kbr_queue *queue, struct kbr_dead_letters *dead,
-				  bool guard)
+/* Create the dead letter topic, or add configs to it. An existing one keeps its owner and mode. */
+static void kbr_dead_topic_set_up(struct kbr_queue *queue, struct kbr_dead_letters *dead)
 {
 	struct kbr_topic *source = queue->topic, *target = dead->target ? dead->target->topic : NULL;
 	struct kbr_broker *broker = source->broker;
@@ -122,14 +129,18 @@ static void kbr_dead_topic_set_up(struct kbr_queue *queue, struct kbr_dead_lette
 		.partitions = 1,
 		.replication_factor = clamp_t(u32, kbr_cluster_peers(broker), 1,
 					      READ_ONCE(source->replication_factor)),
-		.owner = { guard, guard, guard, READ_ONCE(source->uid), READ_ONCE(source->gid),
+		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
 			   kbr_dead_topic_mode(source) },
 	};
-	struct kbr_topic_change change = { .owner = params.owner, .partitions = -1 };
+	struct kbr_topic_change change = { .partitions = -1 };
 	struct kbr_config_set *set = target ? &change.set : &params.configs;
 	int err = kbr_dead_topic_configs(broker, target, set);
 
-	if (!err && guard)
+	/* A named topic also gets the letters of other topics, which this owner may not read. */
+	if (dead->named && dead->limited)
+		params.owner = (struct kbr_owner) { true, true, true, READ_ONCE(broker->uid),
+						    READ_ONCE(broker->gid), 0600 };
+	if (!err && !(target && dead->named))
 		err = kbr_config_set_put(set, KBR_DEAD_SOURCE, source->name);
 	if (!err && target)
 		kbr_hooks.alter_topic(broker, dead->name, &change, &queue->create_op,
@@ -140,23 +151,23 @@ static void kbr_dead_topic_set_up(struct kbr_queue *queue, struct kbr_dead_lette
 }
 
 /* May the queue's topic have another dead letter topic now? If the limit forbids it, note that. */
-static bool kbr_dead_topic_allowed(struct kbr_queue *queue, s64 now)
+static bool kbr_dead_topic_allowed(struct kbr_queue *queue, u8 openers, s64 now)
 {
+	u32 limit = openers ? KBR_DEAD_TOPICS_MAX : KBR_DEAD_TOPICS_READERS, count = 0;
 	char prefix[sizeof(KBR_DEAD_PREFIX) + KBR_DEAD_LETTER_NAME_PART];
 	struct kbr_broker *broker = queue->topic->broker;
 	s64 at = atomic64_read(&broker->shares->create_at);
 	const char *name = queue->topic->name;
 	struct kbr_topic *topic;
-	u32 count = 0;
 
 	/* All letters of letters share one limit, or each new topic would allow more. */
 	scnprintf(prefix, sizeof(prefix), KBR_DEAD_PREFIX "%s.",
 		  str_has_prefix(name, KBR_DEAD_PREFIX) ? "dlq" : name);
 	topic = kbr_topic_next(broker, prefix);
-	while (topic && str_has_prefix(topic->name, prefix) && ++count < KBR_DEAD_TOPICS_MAX)
+	while (topic && str_has_prefix(topic->name, prefix) && ++count < limit)
 		topic = kbr_topic_walk_next(broker, topic);
 	kbr_topic_put(topic);
-	if (count < KBR_DEAD_TOPICS_MAX)
+	if (count < limit)
 		return now >= at && atomic64_try_cmpxchg(&broker->shares->create_at, &at,
 							 now + KBR_DEAD_TOPICS_MS);
 	kbr_refuse(&queue->refusal, -EDQUOT, 0,
@@ -166,13 +177,13 @@ static bool kbr_dead_topic_allowed(struct kbr_queue *queue, s64 now)
 }
 
 /*
- * Request kbr_dead_topic_set_up(), if that is due. @limited: within KBR_DEAD_TOPICS_MAX.
+ * Request kbr_dead_topic_set_up(), if that is due and allowed.
  * Returns -EAGAIN while the result may be on its way, or else -ENOENT.
  */
-static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_dead_letters *dead,
-				  bool guard, bool limited)
+static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_dead_letters *dead)
 {
 	struct kbr_op *op = kbr_op_lookup(queue->topic->broker->knet, queue->create_op);
+	bool counted = dead->limited && !dead->named && !dead->target;
 	s64 now = kbr_clock_mono_ms();
 	bool again = queue->create_at && now >= queue->create_at;
 
@@ -181,34 +192,42 @@ static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_dead_lette
 		queue->refusal = op->why;
 	if (op)
 		kbr_op_put(op);
-	if (now >= queue->create_at && (!limited || kbr_dead_topic_allowed(queue, now))) {
+	if (now >= queue->create_at &&
+	    (!counted || kbr_dead_topic_allowed(queue, dead->openers, now))) {
 		queue->create_at = now + KBR_DEAD_CREATE_MS;
-		kbr_dead_topic_set_up(queue, dead, guard);
+		kbr_dead_topic_set_up(queue, dead);
 	}
 	return (again && !dead->target) || queue->refusal.text[0] ? -ENOENT : -EAGAIN;
 }
 
 /*
- * Check the rights of @target, which has the default name and which anybody may have created.
- * Returns 0 if it admits only readers of @source, 1 if it needs the rights of @source first, or
- * -EACCES if it belongs to another user or topic. Needs topics_sem.
+ * Check the existing @target. Any reader chooses a default name with that of a group, so such a
+ * topic is changed only for an administrator, and never if it belongs to another user or topic.
+ * Returns 0 if it can take letters, 1 if it needs configs first, or -EACCES. Needs topics_sem.
  */
-static int kbr_dead_topic_check(const struct kbr_topic *source, const struct kbr_topic *target)
+static int kbr_dead_topic_check(const struct kbr_dead_letters *dead, const struct kbr_topic *source,
+				const struct kbr_topic *target)
 {
 	const char *guard = kbr_config_set_get(&target->config_set, KBR_DEAD_SOURCE);
+	bool admin = dead->named || (dead->openers & KBR_SHARE_MAY_CREATE);
+	bool configure = admin && !kbr_config_set_get(&target->config_set, "retention.ms");
 	umode_t mode = READ_ONCE(target->mode), allowed = kbr_dead_topic_mode(source);
+	/* The readers of such a source are not those of its mode alone. */
+	bool ruled = READ_ONCE(source->broker->config.acl_enabled) ||
+		     READ_ONCE(source->config.dead_source);
+	bool public = !ruled && (allowed & 0044) == 0044;
 	kuid_t uid = READ_ONCE(target->uid);
 
-	if (guard && !strcmp(guard, source->name))
-		return 0;
+	if (dead->named || (guard && !strcmp(guard, source->name)))
+		return configure;
 	if (READ_ONCE(target->config.dead_source) ||
 	    !(uid_eq(uid, READ_ONCE(source->uid)) || uid_eq(uid, GLOBAL_ROOT_UID) ||
 	      uid_eq(uid, READ_ONCE(source->broker->uid))))
-		return (allowed & 0044) == 0044 ? 0 : -EACCES;
-	/* The readers of a dead letter topic are not those of its mode alone. */
-	return READ_ONCE(source->broker->config.acl_enabled) ||
-	       READ_ONCE(source->config.dead_source) || (mode & ~allowed & 0066) ||
-	       ((mode & 0066) && !gid_eq(READ_ONCE(target->gid), READ_ONCE(source->gid)));
+		return public ? 0 : -EACCES;
+	if (!public && (ruled || (mode & ~allowed & 0044) ||
+			((mode & 0044) && !gid_eq(READ_ONCE(target->gid), READ_ONCE(source->gid)))))
+		return admin ? 1 : -EACCES;
+	return configure;
 }
 
 static const char *kbr_dead_reason(int err)
@@ -217,7 +236,9 @@ static const char *kbr_dead_reason(int err)
 	case -ENOENT:
 		return "it does not exist; create it, or set errors.deadletterqueue.auto.create.topics.enable";
 	case -EACCES:
-		return "it belongs to another user or topic; correct its dead.letter.source";
+		return "it may admit more readers than the jobs; check its dead.letter.source";
+	case -ENOSPC:
+		return "too little disk space is free";
 	case -ELOOP:
 		return "it is the topic of the jobs";
 	case -EOPNOTSUPP:
@@ -237,43 +258,41 @@ static const char *kbr_dead_reason(int err)
 }
 
 /*
- * Set @sp->dead->target, the partition that receives the dead letters. @named: the topic's name was
- * configured; @create: a missing topic may be created, perhaps only a @limited number of them. No
- * lock is held. Returns 0, -EAGAIN or an error of kbr_dead_reason().
+ * Set @sp->dead->target, the partition that receives the dead letters. @create: a missing topic may
+ * be created. No lock is held. Returns 0, -EAGAIN or an error of kbr_dead_reason().
  */
-static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool named,
-				bool create, bool limited)
+static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool create)
 {
 	struct kbr_broker *broker = queue->topic->broker;
-	struct kbr_topic *topic = kbr_topic_lookup(broker, sp->dead->name);
-	bool keeps;
-	int guard;
+	struct kbr_topic *topic;
+	int ret;
 
+	/* Letters do not expire, so a mere reader must not fill the disk with them. */
+	if (!sp->dead->openers && READ_ONCE(broker->disk_space) != KBR_DISK_AMPLE)
+		return -ENOSPC;
+	topic = kbr_topic_lookup(broker, sp->dead->name);
 	if (!topic && create)
-		return kbr_dead_topic_request(queue, sp->dead, true, limited);
+		return kbr_dead_topic_request(queue, sp->dead);
 	if (topic) {
 		u32 index = sp->part->index % kbr_topic_partitions(topic);
 
 		sp->dead->target = kbr_topic_partition(topic, index);
 		if (topic == queue->topic || READ_ONCE(topic->config.mirror))
 			return topic == queue->topic ? -ELOOP : -EROFS;
+		if (READ_ONCE(topic->config.log.compact))
+			return -EOPNOTSUPP;
 		down_read(&broker->topics_sem);
-		keeps = kbr_config_set_get(&topic->config_set, "retention.ms");
-		/* A configured name is trusted, because only an administrator can set it. */
-		guard = named ? 0 : kbr_dead_topic_check(queue->topic, topic);
+		ret = kbr_dead_topic_check(sp->dead, queue->topic, topic);
 		up_read(&broker->topics_sem);
-		if (guard < 0)
-			return guard;
-		if (guard || !keeps)
-			return kbr_dead_topic_request(queue, sp->dead, guard, false);
+		if (ret)
+			return ret < 0 ? ret : kbr_dead_topic_request(queue, sp->dead);
 	}
 	queue->create_at = 0;
 	queue->create_op = 0;
 	queue->refusal.text[0] = 0;
 	if (!topic)
 		return -ENOENT;
-	return READ_ONCE(topic->config.flush_async) || READ_ONCE(topic->config.log.compact) ?
-	       -EOPNOTSUPP : 0;
+	return READ_ONCE(topic->config.flush_async) ? -EOPNOTSUPP : 0;
 }
 
 static int kbr_dead_letter_write(struct kbr_partition *target, struct kbr_dead_write *write,
@@ -319,9 +338,8 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	struct kbr_dead_letter letter = {
 		.topic = queue->topic->name, .partition = sp->part->index, .group = queue->group,
 	};
-	bool named = queue->config.dead_topic[0], create = queue->config.dead_create, copy = queue->config.dead_copy;
+	bool create = queue->config.dead_create, copy = queue->config.dead_copy;
 	struct kbr_dead_letters *dead = sp->dead;
-	bool limited = queue->config.dead_limited;
 	struct kbr_share_batch *batch = NULL;
 	char reason[KBROKER_REASON_MAX];
 	struct kbr_log_pos pos = {};
@@ -330,12 +348,15 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	int err;
 	u32 i;
 
-	if (named)
+	dead->named = queue->config.dead_topic[0];
+	dead->limited = queue->config.dead_limited;
+	dead->openers = queue->flags & KBR_SHARE_OPENERS;
+	if (dead->named)
 		strscpy(dead->name, queue->config.dead_topic, sizeof(dead->name));
 	else
 		kbr_dead_letter_topic(dead->name, queue->topic->name, &queue->group);
 	kbr_queue_unlock(queue);
-	err = kbr_dead_letters_aim(queue, sp, named, create, limited);
+	err = kbr_dead_letters_aim(queue, sp, create);
 	for (i = 0; i < dead->count && bytes < KBR_DEAD_BYTES_MAX; i++) {
 		struct kbr_dead_write *write = &dead->writes[i];
 		s64 offset = write->offset;

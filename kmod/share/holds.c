@@ -24,6 +24,7 @@
 #include "groups/group_offsets.h"
 #include "groups/group_truncation.h"
 #include "groups/share/log.h"
+#include "groups/share/pages.h"
 #include "share/holds.h"
 #include "share/positions.h"
 
@@ -149,6 +150,9 @@ static void kbr_holds_add_queue(struct kbr_holds *holds, struct kbr_group *group
 	struct kbr_share_summary sum;
 	struct kbr_partition *part;
 	bool unlimited, started;
+	struct kbr_share_run run;
+	struct kbr_hold *lowest;
+	s64 end;
 	u32 i;
 
 	if (!first)
@@ -157,16 +161,22 @@ static void kbr_holds_add_queue(struct kbr_holds *holds, struct kbr_group *group
 	for (i = 0; i < holds->count; i++) {
 		entry = kbr_share_entry_find(group, topic->id, holds->first + i);
 		part = kbr_topic_partition(topic, holds->first + i);
+		lowest = holds->part[i].lowest;
 		if (!entry || kbr_share_state_check(&entry->value.state, &sum))
 			sum = (struct kbr_share_summary) { .origin.epoch = -1 };
-		if (kbr_partition_serves(part))
-			sum.start = min(sum.start, kbr_share_common_end(part, &sum.origin));
+		end = kbr_partition_serves(part) ? kbr_share_common_end(part, &sum.origin) :
+						   S64_MAX;
 		/* A group with Kafka's defaults that has not chosen its start may need no record. */
 		started = !entry || entry->value.state.len ||
 			  ((group->share->self.value.flags | entry->value.flags) & KBR_SHARE_QUEUE);
-		kbr_hold_lower(&holds->part[i].lowest[unlimited && started ? KBR_HOLD_UNLIMITED :
-									     KBR_HOLD_LIMITED],
-			       sum.start, &group->name);
+		/* Jobs that only wait for their dead letters must not stop producers. */
+		kbr_hold_lower(&lowest[unlimited && started ? KBR_HOLD_RECENT : KBR_HOLD_LIMITED],
+			       min(sum.start, end), &group->name);
+		if (!sum.count || !kbr_share_pages_runs(group, entry, 0, false, &run, 1, &sum))
+			run.first = sum.next;
+		if (unlimited && started)
+			kbr_hold_lower(&lowest[KBR_HOLD_UNLIMITED], min(run.first, end),
+				       &group->name);
 	}
 }
 

@@ -93,7 +93,8 @@ static void kbr_look_live(struct kbr_topic *topic, struct kbr_group_queue_view_e
 		kbr_share_part_trim(queue, sp);
 		kbr_look_count(entry, kbr_share_table_start(t), t->next, t->in, &t->totals);
 		KBR_FIGURE(entry, BLOCKED) = t->in[KBR_JOB_BLOCKED];
-		if (!jobs && t->in[KBR_JOB_BLOCKED] && kbr_share_table_waiting(t) > t->waiting_max)
+		if (!jobs && t->in[KBR_JOB_BLOCKED] &&
+		    kbr_share_table_waiting(t) - kbr_share_table_dying(t) > t->waiting_max)
 			KBR_FIGURE(entry, BUSY_JOBS) = kbr_share_table_busiest(t, &KBR_FIGURE(entry, BUSY_OFFSET));
 		KBR_FIGURE(entry, LOG_ERROR) = -sp->read_err ?: -1;
 		ready = kbr_share_table_peek(t, 0, &deliveries);
@@ -145,7 +146,7 @@ static void kbr_look_draining(struct kbr_partition *part, struct kbr_group_queue
 static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view_entry *entry)
 {
 	s64 idle = KBR_FIGURE(entry, WAITING) + KBR_FIGURE(entry, DELAYED) + KBR_FIGURE(entry, FAILED);
-	s64 next = KBR_FIGURE(entry, NEXT_OFFSET), count, locked, from;
+	s64 next = KBR_FIGURE(entry, NEXT_OFFSET), count, limit, from;
 	struct kbr_group_config config;
 	struct kbr_partition_lag lag;
 
@@ -164,9 +165,9 @@ static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view
 		idle = 0;
 	}
 	count = idle + KBR_FIGURE(entry, WORKING);
-	locked = KBR_FIGURE(entry, WORKING);
-	KBR_FIGURE(entry, ROOM) = max(config.jobs_max - locked, 0LL);
-	KBR_FIGURE(entry, WAITING_ROOM) = max(config.waiting_max + 1 - (count - locked), 0LL);
+	limit = min_t(s64, config.waiting_max + KBR_FIGURE(entry, FAILED), KBR_SHARE_WAITING_MAX);
+	KBR_FIGURE(entry, ROOM) = max(config.jobs_max - KBR_FIGURE(entry, WORKING), 0LL);
+	KBR_FIGURE(entry, WAITING_ROOM) = max(limit + 1 - idle, 0LL);
 	KBR_FIGURE(entry, LOG_START) = lag.start;
 	KBR_FIGURE(entry, HIGH_WATERMARK) = lag.hw;
 	KBR_FIGURE(entry, WAITING) += lag.records;

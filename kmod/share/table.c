@@ -306,12 +306,19 @@ static bool kbr_share_table_delivers(const struct kbr_share_table *t)
 	return t->in[KBR_JOB_ACQUIRED] < t->limit && !t->fence && !t->fence_sent;
 }
 
+/* How many more jobs may wait? Failed ones count only against the highest limit. */
+static s64 kbr_share_table_room(const struct kbr_share_table *t)
+{
+	return min_t(s64, t->waiting_max + kbr_share_table_dying(t), KBR_SHARE_WAITING_MAX) -
+	       kbr_share_table_waiting(t);
+}
+
 /* May @more jobs enter the table? The last one may exceed the waiting limit, as it is not known yet to wait. */
 static bool kbr_share_table_fits(const struct kbr_share_table *t, s64 more)
 {
 	if (more > t->spares || t->in[KBR_JOB_FINISHED] >= KBR_SHARE_WAITING_MAX)
 		return false;
-	return kbr_share_table_waiting(t) + more - 1 <= t->waiting_max;
+	return more - 1 <= kbr_share_table_room(t);
 }
 
 static s64 kbr_share_table_first_unexamined(const struct kbr_share_table *t)
@@ -613,10 +620,10 @@ int kbr_share_table_redrive(struct kbr_share_table *t, s64 offset)
 {
 	if (offset >= t->next || kbr_share_table_job(t, offset))
 		return -EALREADY;
-	if (!kbr_share_table_fits(t, 1) || kbr_share_table_waiting(t) == t->waiting_max)
+	if (!kbr_share_table_fits(t, 1) || !kbr_share_table_room(t))
 		return -ENOBUFS;
-	kbr_share_job_set(t, kbr_share_table_add(t, offset, KBR_JOB_AVAILABLE, KBR_SHARE_NEVER), KBR_JOB_AVAILABLE,
-			  KBR_SHARE_NEVER);
+	kbr_share_job_set(t, kbr_share_table_add(t, offset, KBR_JOB_UNREAD, KBR_SHARE_NEVER),
+			  KBR_JOB_UNREAD, KBR_SHARE_NEVER);
 	t->totals.redriven++;
 	return 0;
 }
@@ -627,7 +634,8 @@ int kbr_share_table_cancel(struct kbr_share_table *t, s64 first, s64 end, bool c
 	u64 passed;
 
 	/* Both limits together apply, because a restore has to enter the jobs that were held, too. */
-	if (gap > 0 && (gap > t->spares || gap > (s64)t->waiting_max + t->limit - t->count))
+	if (gap > 0 && (gap > t->spares ||
+			gap > kbr_share_table_room(t) + t->limit - t->in[KBR_JOB_ACQUIRED]))
 		return -ENOBUFS;
 	while (t->next < first)
 		kbr_share_table_add(t, t->next++, KBR_JOB_UNREAD, KBR_SHARE_NEVER);

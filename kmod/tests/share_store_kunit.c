@@ -278,8 +278,9 @@ static u32 kbr_sst_jobs(struct kbr_sst *st)
 
 	KUNIT_EXPECT_EQ(st->gt->tb->test, kbr_sst_claim(st, st->claim.token + 1), 0);
 	kbr_group_lock(st->gt->group);
-	count = kbr_share_pages_runs(st->gt->group, kbr_share_entry_find(st->gt->group, st->claim.topic_id, 0), 0, runs,
-				     ARRAY_SIZE(runs), &sum);
+	count = kbr_share_pages_runs(st->gt->group,
+				     kbr_share_entry_find(st->gt->group, st->claim.topic_id, 0), 0,
+				     true, runs, ARRAY_SIZE(runs), &sum);
 	kbr_group_unlock(st->gt->group);
 	while (count)
 		jobs |= BIT(runs[--count].first / KBR_SHARE_PAGE);

@@ -45,9 +45,19 @@ static bool delivers(struct model *m)
 	return count_jobs(m, true) < m->limit && !m->unstored;
 }
 
+/* Count the jobs to which share.partition.max.waiting applies. */
+static u32 count_waiting(struct model *m)
+{
+	u32 count = count_jobs(m, false);
+
+	model_for_each(job, m)
+		count -= is_dying(job);
+	return count;
+}
+
 static bool has_room(struct model *m, s64 more)
 {
-	return count_jobs(m, false) + more <= m->waiting_max + 1;
+	return count_waiting(m) + more <= m->waiting_max + 1;
 }
 
 static void lock(struct cell *job, const struct kbr_share_actor *by)
@@ -327,8 +337,8 @@ int model_redrive(struct model *m, s64 offset)
 		return -EALREADY;
 	if (!has_room(m, 2))
 		return -ENOBUFS;
-	become(model_cell(m, offset), KBR_JOB_AVAILABLE);
-	model_cell(m, offset)->unexamined = m->ordered;
+	become(model_cell(m, offset), KBR_JOB_UNREAD);
+	model_cell(m, offset)->unexamined = true;
 	m->totals.redriven++;
 	return 0;
 }
@@ -338,7 +348,7 @@ int model_cancel(struct model *m, s64 first, s64 end, bool counted)
 	int err = -EALREADY;
 
 	if (first > m->next &&
-	    count_jobs(m, false) + count_jobs(m, true) + (first - m->next) > m->waiting_max + m->limit)
+	    count_waiting(m) + count_jobs(m, true) + (first - m->next) > m->waiting_max + m->limit)
 		return -ENOBUFS;
 	for (; m->next < end; m->next++) {
 		become(model_cell(m, m->next), KBR_JOB_UNREAD);

@@ -67,7 +67,8 @@ void kbr_share_pages_put(struct kbr_group *group, const struct kbr_share_entry *
 }
 
 u32 kbr_share_pages_runs(struct kbr_group *group, const struct kbr_share_entry *head, s64 from,
-			 struct kbr_share_run *runs, u32 room, struct kbr_share_summary *sum)
+			 bool failed, struct kbr_share_run *runs, u32 room,
+			 struct kbr_share_summary *sum)
 {
 	const struct kbr_share_entry *page;
 	struct kbr_share_run run;
@@ -88,7 +89,9 @@ u32 kbr_share_pages_runs(struct kbr_group *group, const struct kbr_share_entry *
 		at = page && page->page < sum->boundary ? page->page + 1 : -1;
 		encoded = at < 0 ? sum->runs : page->value.state;
 		while (count < room && kbr_share_run_get(&encoded, &run)) {
-			if (run.first + run.count <= from)
+			if (run.first + run.count <= from ||
+			    (!failed && (run.state == KBR_JOB_REJECTED ||
+					 run.state == KBR_JOB_EXHAUSTED)))
 				continue;
 			run.count -= max(from - run.first, 0LL);
 			run.first = max(run.first, from);

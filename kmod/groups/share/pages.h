@@ -15,9 +15,11 @@ s16 kbr_share_pages_write(struct kbr_group *group, struct kbr_share_entry *head,
 void kbr_share_pages_put(struct kbr_group *group, const struct kbr_share_entry *head, struct kbr_wire_writer *w);
 /**
  * kbr_share_pages_runs() - list up to @room runs of the jobs at or above @from, in order; returns their number
+ * @failed: include the jobs that only wait for their dead letters
  * @sum: out: the state's summary; its next offset is -1 if the group has no start yet
  */
 u32 kbr_share_pages_runs(struct kbr_group *group, const struct kbr_share_entry *head, s64 from,
-			 struct kbr_share_run *runs, u32 room, struct kbr_share_summary *sum);
+			 bool failed, struct kbr_share_run *runs, u32 room,
+			 struct kbr_share_summary *sum);
 
 #endif /* _KBR_GROUPS_SHARE_PAGES_H */

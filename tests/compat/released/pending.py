@@ -7,7 +7,7 @@ import glob
 
 from device_lib import kbroker
 from queue_lib import (ACCEPT, EXPLICIT, HOUR_MS, ORDERED, RELEASE, Worker, after, brief, put,
-                       put_jobs, remaining, values_of)
+                       put_jobs, values_of)
 from queue_view_lib import described, jobs_of, shows
 from tap import equal, say
 from waits import wait_for
@@ -48,7 +48,7 @@ def fill_timed(filler, disk):
              for number in range(TIMED)]
     put_jobs("timed", *((b"%d" % number, None, due) for number, due in enumerate(times)),
              dev=filler.devices)
-    with Worker("timed", "timed", dev=filler.devices) as worker:
+    with Worker("timed", "timed", flags=0, dev=filler.devices) as worker:
         wait_for(lambda: worker.idle() and
                  described("timed", filler.ask)["queue"]["delayed"] == TIMED)
         wait_for(lambda: has_page(worker), pause=2)
@@ -57,7 +57,10 @@ def fill_timed(filler, disk):
 
 def fill_paused(filler):
     filler.topic("paused", 1)
-    remaining("paused", "paused", dev=filler.devices)
+    put("paused", b"done", dev=filler.devices)
+    with Worker("paused", "paused", flags=0, dev=filler.devices) as worker:
+        worker.take()
+        worker.sync()
     filler.ask("group", "pause", "paused")
     put("paused", b"first", b"second", dev=filler.devices)
 

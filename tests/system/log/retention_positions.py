@@ -15,7 +15,9 @@ from group_client import assignment, subscription
 from hold_lib import (DAY, GROUPS, MAX, OFTEN, SHORT, age, checked, commit, free_space, hold_of,
                       options, reaches, segments, starts)
 from listener_client import Connection, string
-from queue_lib import ACCEPT, EXPLICIT, Worker, put, run_parts
+from queue_lib import (ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, configure,
+                       dead_letters, put, run_parts)
+from queue_view_lib import described
 from share_client import ShareConsumer
 from tap import equal, say
 from transform_lib import drain, outputs
@@ -249,6 +251,35 @@ def low(name):
         equal("before the disk is full, every idle group gives way", reaches("recent", [1]), [1])
 
 
+def failed(name):
+    begin(name)
+    kbroker("topic", "alter", name, "--mode", "0644")
+    configure(name, DEAD + "auto.create.topics.enable=false")
+    worker = Worker(name, name, 3, EXPLICIT)
+    age(name, WEEK, WEEK, WEEK)
+    first, second, third = worker.gather(3)
+    worker.ack(REJECT, first)
+    worker.ack(RELEASE, second, 48 * HOUR_MS)
+    worker.ack(REJECT, third)
+    worker.sync()
+    with free_space(DIR, 8):
+        state_is("a job behind a failed one holds without a limit", name, "refusing", name)
+        kbroker("group", "cancel", name, "0:1")
+        state_is("but jobs that only wait for their letters refuse no writes", name, "limited",
+                 name)
+        equal("and keep their records", settled(name), [0])
+        with as_nobody():
+            reader = Worker(name, "reader")
+        reader.ack(REJECT, reader.take())
+        wait_for(lambda: (queue := described("reader")["queue"])["stuck_partitions"] or
+                 queue["dead_letters"])
+        equal("a user who may only read writes no letters to a low disk",
+              described("reader")["queue"]["dead_letters"], 0)
+    equal("but when there is room again", len(dead_letters(f"dlq.{name}.reader", 1)), 1)
+    reader.close()
+    worker.close()
+
+
 def many(name):
     begin(name, partitions=130)
     Worker(name, name).close()
@@ -259,4 +290,4 @@ def many(name):
     say(comes_true(lambda: sum(starts(name)) == 3), "and released")
 
 
-run_parts(unread, queue, shared, transform, members, devices, readers, low, many)
+run_parts(unread, queue, shared, transform, members, devices, readers, low, failed, many)

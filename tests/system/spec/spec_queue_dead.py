@@ -10,8 +10,9 @@ import struct
 import time
 
 from device_lib import DEV, DIR, RECORD, fails, ioc, kbroker, open_, opens_as, record, topic
-from queue_lib import (ACCEPT, DEAD, EXPLICIT, NO_PAUSE, REDRIVE, REJECT, RELEASE, Worker, brief, configure, dead_letters,
-                       numbered, outcome, put, remaining, run_parts, values_of)
+from queue_lib import (ACCEPT, DEAD, EXPLICIT, HOUR_MS, NO_PAUSE, REDRIVE, REJECT, RELEASE, Worker,
+                       after, brief, configure, dead_letters, numbered, outcome, put, put_jobs,
+                       remaining, run_parts, values_of)
 from queue_view_lib import described, shows
 from tap import equal, say
 from waits import comes_true, wait_for
@@ -98,6 +99,15 @@ def configs(q):
           (outcome(worker.ack, REDRIVE, job), os.path.exists(f"{DEV}/dlq.{q}.without")), (0, False))
 
 
+def configs_of(name):
+    return json.loads(kbroker("topic", "describe", name, "--json"))[0]["configs"]
+
+
+def rights_of(name):
+    status = os.stat(f"{DEV}/{name}/0")
+    return status.st_uid, status.st_gid, status.st_mode & 0o777
+
+
 def rights(q):
     dead = f"dlq.{q}.{q}"
     kbroker("topic", "alter", q, "--owner", "1000", "--group", "1001", "--mode", "0640", "--config", "retention.ms=3600000")
@@ -112,8 +122,8 @@ def rights(q):
         fails("J16 that user cannot redrive", errno.EACCES, worker.ack, REDRIVE, good)
     with user(1000):
         fails("J16 the topic's owner cannot redrive either", errno.EACCES, Worker(q, q).ack, REDRIVE, good)
-    status = os.stat(f"{DEV}/{dead}/0")
-    equal("its topic has the owner, group and mode of the jobs'", (status.st_uid, status.st_gid, status.st_mode & 0o777), (1000, 1001, 0o640))
+    equal("its topic has the owner, group and mode of the jobs'", rights_of(dead),
+          (1000, 1001, 0o640))
     equal("so nobody else reads them there", [opens_as(uid, f"{DEV}/{dead}/0") for uid in (1001, 1002)], [0, errno.EACCES])
     equal("and they do not expire", str(json.loads(kbroker("topic", "describe", dead, "--json"))[0]["configs"]["retention.ms"]), "-1")
     kbroker("broker", "alter", "--owner", "1000")
@@ -136,10 +146,49 @@ def foreign(q):
     equal("a worker does not write to another user's topic that has the default name", dead_values(f"dlq.{q}.{q}", 0), [])
 
 
+def untouched(q):
+    def rejects(what, uid, group, options, letters, *configs):
+        """A topic with @options has the default name, and a record of its own."""
+        name = f"dlq.{q}.{group}"
+        kbroker("topic", "create", name, "--partitions", "1", *options.split())
+        put_jobs(name, (b"own", b"key"))
+        before = rights_of(name), configs_of(name)
+        configure(group, NO_PAUSE, *configs)
+        with user(uid):
+            worker = Worker(q, group)
+        fail(worker, REJECT)
+        wait_for(lambda: (queue := described(group)["queue"])["stuck_partitions"] or
+                 queue["dead_letters"])
+        equal(f"J10c {what}", (rights_of(name), configs_of(name),
+                               described(group)["queue"]["dead_letters"]), (*before, letters))
+
+    put(q, b"job")
+    kbroker("topic", "alter", q, "--owner", "1000", "--group", "1000", "--mode", "0660")
+    rejects("a user's worker leaves root's topic alone", 1000, "wide", "--mode 0644", 0)
+    rejects("also one that can take the letter", 1000, "narrow", "--mode 0600", 1)
+    rejects("a compacted topic is refused unchanged", 0, "compacted",
+            "--mode 0644 --config cleanup.policy=compact", 0)
+    kbroker("topic", "alter", q, "--mode", "0644")
+    rejects("a reader does not change another user's topic", 1001, "reader",
+            "--owner 1002 --mode 0600", 1, DEAD + "auto.create.topics.enable=false")
+    rejects("nor does root's worker", 0, "root", "--owner 1002 --mode 0600", 1)
+
+
+def common(q):
+    kbroker("topic", "alter", q, "--owner", "1000", "--mode", "0644")
+    put(q, b"job")
+    configure(q, DEAD + "topic.name=everybody")
+    with user(1000):
+        fail(Worker(q, q), REJECT)
+    dead_letters("everybody", 1)
+    equal("J10b a user's letter does not make that user the owner of a named topic",
+          rights_of("everybody"), (0, 0, 0o600))
+
+
 def adopted(q):
     """Topics that somebody has created without configs, under a broker that keeps little"""
     def config(name, key):
-        return str(json.loads(kbroker("topic", "describe", name, "--json"))[0]["configs"].get(key))
+        return str(configs_of(name).get(key))
 
     def kept(name):
         with open(f"{DEV}/{name}/0", "rb", buffering=0) as device:
@@ -162,15 +211,15 @@ def adopted(q):
     equal("J10c any topic keeps its letters, unless it sets its own retention",
           [config(name, "retention.ms") for name in (dead, "plain", "brief")],
           ["-1", "-1", "60000"])
-    equal("J10c one with the default name first gets the rights of the jobs",
-          (config(dead, "dead.letter.source"), os.stat(f"{DEV}/{dead}/0").st_mode & 0o777),
-          (q, 0o600))
+    equal("J10c one with the default name keeps its rights, but admits only readers of the jobs",
+          (config(dead, "dead.letter.source"), rights_of(dead), opens_as(1002, f"{DEV}/{dead}/0")),
+          (q, (0, 0, 0o666), errno.EACCES))
     kbroker("broker", "alter", "--delete-config", "log.retention.ms")
 
 
 def unwritable(q):
     configure(q, DEAD + "auto.create.topics.enable=false", "share.partition.max.record.locks=2",
-              "share.delivery.count.limit=1")
+              "share.partition.max.waiting=2", "share.delivery.count.limit=1")
     put(q, *numbered(10))
     with Worker(q, q) as worker:
         equal("J14 jobs whose letters cannot be written hold up no others, and do not come again",
@@ -241,4 +290,16 @@ def redrive(q):
     fails("J16 at the limit of J24", errno.ENOBUFS, worker.ack, REDRIVE, accepted)
 
 
-run_parts(redrive, large, letters, crowd, configs, rights, foreign, adopted, unwritable, deleted)
+def too_far(q):
+    configure(q, "share.delay.max.ms=1000")
+    put_jobs(q, (b"later", None, after(HOUR_MS)))
+    remaining(q, q)
+    dead_letters(f"dlq.{q}.{q}", 1)
+    configure(q, f"share.delay.max.ms={2 * HOUR_MS}")
+    kbroker("group", "redrive", q)
+    equal("J23 a redriven job does not run early",
+          (remaining(q, q), described(q)["queue"]["delayed"]), ([], 1))
+
+
+run_parts(redrive, large, letters, crowd, configs, rights, foreign, untouched, common, adopted,
+          unwritable, deleted, too_far)

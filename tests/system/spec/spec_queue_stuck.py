@@ -198,8 +198,8 @@ def as_user(uid, function, *args):
 
 
 def owner(q):
-    def rejecting(name, group):
-        worker = as_user(1000, Worker, name, group)
+    def rejecting(name, group, uid=1000):
+        worker = as_user(uid, Worker, name, group)
         worker.take()
         worker.ack(REJECT)
         return worker
@@ -224,9 +224,13 @@ def owner(q):
     for number in range(62):
         kbroker("topic", "create", f"dlq.{q}.old{number}", "--partitions", "1")
     groups = [f"g{number}" for number in range(3)]
-    workers += [rejecting(q, group) for group in groups]
+    kbroker("topic", "alter", q, "--mode", "0644")
+    workers += [rejecting(q, group, 1001) for group in groups]
     wait_for(lambda: sum("64 dead-letter topics" in stuck(group) for group in groups) == 2)
-    equal("J10b a topic gets 64 of them, and describe says so", len(boxes()), 64)
+    equal("J10b readers get 64 of them, and describe says so", len(boxes()), 64)
+    workers.append(rejecting(q, "writer"))
+    wait_for(lambda: stuck("writer") or f"dlq.{q}.writer" in boxes())
+    equal("J10b which leaves room for the group of a writer", stuck("writer"), "")
     refused = next(group for group in groups if stuck(group))
     configure(refused, DEAD + "auto.create.topics.enable=true")
     equal("J10 a config allows more", len(dead_letters(f"dlq.{q}.{refused}", 1)), 1)

@@ -33,7 +33,7 @@ static char *problem_of(const struct kb_group *group, const struct kb_queue *que
 	char text[KBL_QUEUE_PROBLEM_SIZE];
 
 	if (!*dead_error && KB_QUEUE(queue, FAILED) > 0 && !group->members_count)
-		dead_error = "dead letters are written only while the group has workers; start one";
+		dead_error = "its dead letters may be waiting for a worker; start one";
 	if (!kbl_queue_problem(queue->figures, dead_error, text))
 		return NULL;
 	if (KB_QUEUE(queue, LEADER_ERROR) > 0)
