@@ -266,6 +266,8 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 bool kbd_members_retreat(struct kbd_daemon *daemon);
 /** kbd_members_report() - get the latest report of node @id, or NULL if there is no recent report */
 const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
+/** kbd_members_last_report() - like kbd_members_report(), but the report can have any age */
+const struct kbd_report *kbd_members_last_report(struct kbd_daemon *daemon, s32 id);
 /**
  * kbd_members_condition() - get the condition of node @id on the controller, also its own
  *

@@ -17,9 +17,12 @@
 #define KBD_DUPLICATE	"duplicate"
 /* Marker file: TLS between nodes is required, so a missing tls.conf does not switch it off. */
 #define KBD_TLS_REQUIRED "tls.required"
-/* How long this node has supported a higher level than its cluster has (level_wait.h) */
-#define KBD_LEVEL_AGE	"level.age"
+/*
+ * How long this node has supported a higher level than its cluster has (level_wait.h). This file
+ * and the next one remain after a rollback, so their names have a prefix that 0.7.0 accepts.
+ */
+#define KBD_LEVEL_AGE	"raft.level-age"
 /* Marker file: the controller does not raise the cluster's level by itself. */
-#define KBD_LEVEL_PINNED "level.pinned"
+#define KBD_LEVEL_PINNED "raft.level-pin"
 
 #endif /* _KBROKERD_FILES_H */

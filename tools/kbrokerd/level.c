@@ -78,7 +78,7 @@ static void propose_upgrade(struct kbd_daemon *daemon, u32 level)
 /**
  * struct obstacles - the reasons why the level does not rise to KBD_LEVEL yet
  * @old: the members that do not support it, or are not running
- * @pinned: the other members on which the level is pinned
+ * @pinned: the members on which the level is pinned, or was when they last reported
  * @wait_ms: the longest wait of the rest
  */
 struct obstacles {
@@ -86,6 +86,15 @@ struct obstacles {
 	char pinned[LIST_SIZE];
 	u32 wait_ms;
 };
+
+static u32 wait_of(struct kbd_daemon *daemon, s32 id)
+{
+	const struct kbd_report *from = kbd_members_last_report(daemon, id);
+
+	if (id == daemon->conf.self.id)
+		return kbd_level_wait_left(daemon->level.wait);
+	return from ? from->level_wait_ms : KBD_LEVEL_WAIT_MS;
+}
 
 static struct obstacles find_obstacles(struct kbd_daemon *daemon)
 {
@@ -95,13 +104,9 @@ static struct obstacles find_obstacles(struct kbd_daemon *daemon)
 	u32 wait_ms;
 
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
-		if (!supports(daemon, member.id, KBD_LEVEL)) {
+		if (!supports(daemon, member.id, KBD_LEVEL))
 			list_add(found.old, member.id);
-			continue;
-		}
-		wait_ms = member.id == daemon->conf.self.id ?
-			  kbd_level_wait_left(daemon->level.wait) :
-			  kbd_members_report(daemon, member.id)->level_wait_ms;
+		wait_ms = wait_of(daemon, member.id);
 		if (wait_ms == KBD_LEVEL_WAIT_PINNED)
 			list_add(found.pinned, member.id);
 		else
@@ -127,7 +132,8 @@ void kbd_level_put_finding(struct kbd_daemon *daemon, struct kbd_buf *buf)
 	found = find_obstacles(daemon);
 	hours = howmany(found.wait_ms, HOUR_MS);
 	if (*found.old)
-		snprintf(when, sizeof(when), "It cannot rise until these nodes run this version: %s",
+		snprintf(when, sizeof(when),
+			 "It stays while these nodes are stopped or have an older version: %s",
 			 found.old);
 	else if (*found.pinned)
 		snprintf(when, sizeof(when), "It is pinned on these nodes: %s", found.pinned);
@@ -147,6 +153,9 @@ static void raise_if_due(struct kbd_daemon *daemon, u64 now_ms)
 {
 	struct obstacles found = find_obstacles(daemon);
 
+	daemon->level.is_pinned = *found.pinned;
+	if (*found.pinned)
+		kbd_level_wait_restart(daemon->level.wait);
 	if (!*found.old && !*found.pinned && !found.wait_ms && !kbd_members_is_adding(daemon))
 		propose_upgrade(daemon, KBD_LEVEL);
 	daemon->level.due_ms = now_ms + SETTLE_MS;
@@ -277,6 +286,8 @@ void kbd_level_heard(struct kbd_daemon *daemon, const struct kbd_message *answer
 {
 	snprintf(daemon->level.told, sizeof(daemon->level.told), "%s",
 		 kbd_u32(&answer->attr[KBD_A_ERROR]) ? "" : kbd_text(&answer->attr[KBD_A_MESSAGE]));
+	if (answer->attr[KBD_A_LEVEL_WAIT].data)
+		kbd_level_wait_restart(daemon->level.wait);
 }
 
 static void raise_or_hand_over(struct kbd_daemon *daemon, u64 now_ms)

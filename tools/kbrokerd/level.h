@@ -24,6 +24,7 @@ struct kbd_daemon;
 /**
  * struct kbd_level - the progress of a raise
  * @wait: this node's part of the time until the raise to KBD_LEVEL
+ * @is_pinned: this controller knows of a pin, so all members begin their waits again
  * @raising: the level that this controller has proposed, or 0
  * @due_ms: earliest time of the next proposal or handover
  * @low_ms: since when the daemon has known of old nodes, or 0
@@ -32,6 +33,7 @@ struct kbd_daemon;
  */
 struct kbd_level {
 	struct kbd_level_wait *wait;
+	bool is_pinned;
 	u32 raising;
 	u64 due_ms;
 	u64 low_ms;
@@ -49,7 +51,7 @@ void kbd_level_put_finding(struct kbd_daemon *daemon, struct kbd_buf *buf);
 void kbd_level_upgrade(struct kbd_daemon *daemon, u64 call);
 /** kbd_level_explain() - if the level is too low, append a KBD_A_MESSAGE that says why */
 void kbd_level_explain(struct kbd_daemon *daemon, struct kbd_buf *answer);
-/** kbd_level_heard() - take that message from the controller's @answer to this daemon's report */
+/** kbd_level_heard() - take that message and a pin from the @answer to this daemon's report */
 void kbd_level_heard(struct kbd_daemon *daemon, const struct kbd_message *answer);
 /** kbd_level_tick() - raise the level if that is due, or log why one that is too low has to stay */
 void kbd_level_tick(struct kbd_daemon *daemon);

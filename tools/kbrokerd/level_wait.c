@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "daemon.h"
@@ -18,6 +20,8 @@
 #define COUNT_MS	1000
 /* A restart loses at most this much of the time. */
 #define STORE_MS	30000
+/* A file that was not written for this long may be from before a rollback. */
+#define STALE_S		(24 * 3600)
 
 /**
  * struct kbd_level_wait - how long this node has supported a level that its cluster lacks
@@ -26,6 +30,7 @@
  * @age_ms: that time, up to KBD_LEVEL_WAIT_MS
  * @counted_ms: when @age_ms was last updated
  * @stored_ms: the @age_ms of the last write
+ * @written_ms: when that write began
  * @work: libuv's request for that write, which must not stop the loop if the disk hangs
  * @err: its errno, or 0
  * @busy: it is running
@@ -37,23 +42,26 @@ struct kbd_level_wait {
 	u32 age_ms;
 	u64 counted_ms;
 	u32 stored_ms;
+	u64 written_ms;
 	uv_work_t work;
 	int err;
 	bool busy;
 	bool removed;
 };
 
-/* A file that is missing, damaged or about another level only makes the wait longer. */
+/* A file that is missing, damaged, stale or about another level only makes the wait longer. */
 static u32 read_age(const char *path)
 {
 	FILE *file = fopen(path, "re");
 	unsigned int level, age_ms;
+	struct stat st;
 	bool is_valid;
 
 	if (!file)
 		return 0;
 	is_valid = fscanf(file, "%9u %10u", &level, &age_ms) == 2 && level == KBD_LEVEL &&
-		   age_ms <= KBD_LEVEL_WAIT_MS;
+		   age_ms <= KBD_LEVEL_WAIT_MS && !fstat(fileno(file), &st) &&
+		   llabs(time(NULL) - st.st_mtime) < STALE_S;
 	fclose(file);
 	return is_valid ? age_ms : 0;
 }
@@ -80,15 +88,29 @@ static void age_written(uv_work_t *work, int status)
 		kbd_log_rarely("cannot write %s: %s", wait->path, strerror(wait->err));
 }
 
-static void add_time(struct kbd_level_wait *wait, u64 passed_ms)
+static void store_age(struct kbd_level_wait *wait)
 {
-	wait->age_ms = MIN(wait->age_ms + passed_ms, KBD_LEVEL_WAIT_MS);
-	if (wait->busy || wait->age_ms - wait->stored_ms < STORE_MS)
+	if (wait->busy)
 		return;
 	wait->stored_ms = wait->age_ms;
+	wait->written_ms = wait->counted_ms;
 	wait->busy = true;
 	if (uv_queue_work(&wait->daemon->loop, &wait->work, write_age, age_written))
 		abort();
+}
+
+static void add_time(struct kbd_level_wait *wait, u64 passed_ms)
+{
+	wait->age_ms = MIN(wait->age_ms + passed_ms, KBD_LEVEL_WAIT_MS);
+	if (wait->counted_ms - wait->written_ms >= STORE_MS)
+		store_age(wait);
+}
+
+void kbd_level_wait_restart(struct kbd_level_wait *wait)
+{
+	wait->age_ms = 0;
+	if (wait->stored_ms >= STORE_MS && !wait->removed)
+		store_age(wait);
 }
 
 void kbd_level_wait_tick(struct kbd_level_wait *wait)
@@ -109,9 +131,16 @@ void kbd_level_wait_tick(struct kbd_level_wait *wait)
 	}
 }
 
+/* A raise cannot be undone, so a directory that is unreadable, empty or gone counts as pinned. */
+static bool is_pinned(const char *dir)
+{
+	return kbd_marker_is_set(dir, KBD_LEVEL_PINNED) || errno != ENOENT ||
+	       !kbd_marker_is_set(dir, "daemon.conf");
+}
+
 u32 kbd_level_wait_left(const struct kbd_level_wait *wait)
 {
-	if (kbd_marker_is_set(wait->daemon->conf.dir, KBD_LEVEL_PINNED))
+	if (is_pinned(wait->daemon->conf.dir))
 		return KBD_LEVEL_WAIT_PINNED;
 	return KBD_LEVEL_WAIT_MS - wait->age_ms;
 }
@@ -127,6 +156,7 @@ struct kbd_level_wait *kbd_level_wait_new(struct kbd_daemon *daemon)
 	wait->age_ms = read_age(wait->path);
 	wait->stored_ms = wait->age_ms;
 	wait->counted_ms = uv_now(&daemon->loop);
+	wait->written_ms = wait->counted_ms;
 	wait->work.data = wait;
 	return wait;
 }

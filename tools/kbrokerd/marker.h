@@ -11,6 +11,7 @@
  */
 void kbd_marker_set(const char *dir, const char *name, const char *text);
 void kbd_marker_clear(const char *dir, const char *name);
+/** kbd_marker_is_set() - if it returns false, errno has the reason */
 bool kbd_marker_is_set(const char *dir, const char *name);
 
 #endif /* _KBROKERD_MARKER_H */

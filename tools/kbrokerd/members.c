@@ -441,6 +441,11 @@ static struct kbd_report *report_find(struct kbd_daemon *daemon, s32 id)
 	return NULL;
 }
 
+const struct kbd_report *kbd_members_last_report(struct kbd_daemon *daemon, s32 id)
+{
+	return report_find(daemon, id);
+}
+
 const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id)
 {
 	const struct kbd_report *from = report_find(daemon, id);
@@ -507,6 +512,8 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	if (msg->attr[KBD_A_GENERATIONS].data)
 		kbd_generations_put(daemon->generations, &buf);
 	kbd_level_explain(daemon, &buf);
+	if (msg->attr[KBD_A_LEVEL_WAIT].data && daemon->level.is_pinned)
+		kbd_put_u32(&buf, KBD_A_LEVEL_WAIT, KBD_LEVEL_WAIT_PINNED);
 	kbd_calls_reply(daemon, call, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }

@@ -4,8 +4,10 @@
 """A cluster of 0.7.0 warns of its level, and raises it after seven days unless it is pinned."""
 import contextlib
 import json
+import os
 import pathlib
 import signal
+import time
 
 import cluster_nodes
 from content import level
@@ -43,7 +45,7 @@ def stays(what, node):
 
 
 def age_file(node):
-    return pathlib.Path(node.daemon_dir, "level.age")
+    return pathlib.Path(node.daemon_dir, "raft.level-age")
 
 
 def age(node):
@@ -51,14 +53,15 @@ def age(node):
     return int(words[1]) if words else 0
 
 
-def restart(node, line):
+def restart(node, line, hours_ago=0):
     node.kill_daemon(signal.SIGTERM)
     age_file(node).write_text(line)
+    os.utime(age_file(node), (time.time() - hours_ago * 3600,) * 2)
     node.start_daemon()
 
 
-def restart_with_age(node, age_ms):
-    restart(node, f"{highest_level()} {age_ms:010}\n")
+def restart_with_age(node, age_ms, hours_ago=0):
+    restart(node, f"{highest_level()} {age_ms:010}\n", hours_ago)
 
 
 def waiting(nodes):
@@ -72,13 +75,15 @@ def waiting(nodes):
     for line in "garbage\n", f"{lowest_level()} {WEEK_MS:010}\n":
         restart(three, line)
         warns(f"a file with '{line.strip()}' counts for nothing", one, "within 7 days")
-    restart_with_age(three, WEEK_MS - 5 * HOUR_MS)
+    restart_with_age(three, WEEK_MS - 5 * HOUR_MS, 23)
     warns("the latest node decides, and restarts keep the time", one, "within 5 hours")
     stays("the level waits for that node", one)
+    restart_with_age(three, WEEK_MS - 5 * HOUR_MS, 25)
+    warns("after a day without this version, the time begins again", one, "within 7 days")
 
     three.stop_broker()
     restart_with_age(three, WEEK_MS)
-    warns("a node whose module is unknown is named", one, "run this version: 3")
+    warns("a node whose module is unknown is named", one, "stopped or have an older version: 3")
     stays("and keeps the level", one)
 
 
@@ -90,14 +95,22 @@ def pinned(nodes):
     three.start_broker()
     warns("a pin is shown on other nodes, also after a restart", one, "pinned on these nodes: 2")
     stays("and keeps the level after the seven days", one)
+    say(comes_true(lambda: all(age(node) < HOUR_MS for node in nodes)),
+        "the nodes' times begin again", [age(node) for node in nodes])
+    conf, pin = (pathlib.Path(two.daemon_dir, name) for name in ("daemon.conf", "raft.level-pin"))
+    away = conf.rename(conf.with_suffix(".away"))
+    pin.unlink()
+    say(not comes_true(lambda: "pinned" not in (warning(one) or "pinned"), QUIET_SECONDS, 2),
+        "a directory that has lost its files stays pinned")
+    away.rename(conf)
+    warns("the end of the pin begins another seven days", one, "within 7 days")
 
 
 def rising(nodes):
-    one, two, three = nodes
-    restart_with_age(three, WEEK_MS - 10000)
-    warns("the pin outlasts another node's restart", one, "pinned on these nodes: 2")
-    pathlib.Path(two.daemon_dir, "level.pinned").unlink()
-    say(comes_true(lambda: warning(one) == ""), "without it, the warning ends", warning(one))
+    one = nodes[0]
+    for node in nodes:
+        restart_with_age(node, WEEK_MS - 10000)
+    say(comes_true(lambda: warning(one) == ""), "after those, the warning ends", warning(one))
     equal("because the level has risen without a command", {level(node) for node in nodes},
           {highest_level()})
     say(comes_true(lambda: not any(age_file(node).exists() for node in nodes)),

@@ -194,7 +194,7 @@ enum kbd_attr_type {
 
 /*
  * u32, in a daemon's own heartbeat: kbd_level_wait_left(). A controller of level 10 would reject a
- * new attribute, but ignores this one there.
+ * new attribute, but ignores this one there. In the answer to that: a member has pinned the level.
  */
 #define KBD_A_LEVEL_WAIT	KBD_A_DRAIN_MS
 
