@@ -228,6 +228,13 @@ bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path)
 	return has_segment(dir, dir->segments_count, base_of(path));
 }
 
+/** kb_logdir_is_active() - is @path the last segment, of a broker that runs or has crashed? */
+bool kb_logdir_is_active(const struct kb_logdir *dir, const char *path)
+{
+	return !dir->clean && dir->segments_count &&
+	       dir->segments[dir->segments_count - 1] == base_of(path);
+}
+
 /* Does the log break off before the end that the journal requires? */
 static bool falls_short(const struct kb_logdir *dir)
 {

@@ -52,6 +52,7 @@ int kb_logdir_open_as(const char *path, const char *top, uint64_t owner, bool ab
 		      struct kb_logdir *dir);
 void kb_logdir_open_around(const char *path, struct kb_logdir *dir);
 bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path);
+bool kb_logdir_is_active(const struct kb_logdir *dir, const char *path);
 bool kb_logdir_warn(const struct kb_logdir *dir);
 void kb_logdir_release(struct kb_logdir *dir);
 char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suffix);

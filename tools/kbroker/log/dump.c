@@ -29,6 +29,7 @@
  * @left: batches still to be shown (--count)
  * @walk: walker, with its buffers
  * @committed: with --format: the transactions of the log
+ * @is_active: the current segment is one whose last batch need not be complete
  * @incomplete: a warning has said that records may be wrong or missing
  */
 struct dump {
@@ -41,6 +42,7 @@ struct dump {
 	int64_t left;
 	struct kb_batch_walk walk;
 	struct kb_committed committed;
+	bool is_active;
 	bool incomplete;
 };
 
@@ -335,6 +337,9 @@ static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, i
 	} else if (!ret && seg->end != KB_SEG_COMPLETE && !d->format) {
 		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg->pos,
 		       kb_seg_end_text(seg->end), (long long)(seg->size - seg->pos));
+	} else if (!ret && seg->end == KB_SEG_CUT && d->is_active) {
+		kb_warn("%s ends with an incomplete batch at position %lld, which is left out",
+			path, (long long)seg->pos);
 	} else if (!ret && (seg->end == KB_SEG_CUT || seg->end == KB_SEG_BAD)) {
 		warn_damage(d, seg, seg->end == KB_SEG_CUT ? "an incomplete batch" :
 			    "a malformed batch");
@@ -355,6 +360,7 @@ static int dump_lone_segment(struct dump *d, const char *path)
 
 	kb_logdir_open_around(path, &dir);
 	d->incomplete |= kb_logdir_warn(&dir);
+	d->is_active = kb_logdir_is_active(&dir, path);
 	ret = kb_seg_open(&dir, path, &seg) ?: dump_batches(d, &seg, "", -1);
 	kb_logdir_release(&dir);
 	return ret;
@@ -374,6 +380,7 @@ static bool dump_object(void *arg, const struct kb_browsed *object)
 	}
 	d->start = object->start;
 	kb_seg_open_memory(object->path, object->data, object->len, &seg);
+	d->is_active = false;
 	dump_batches(d, &seg, object->topic, object->partition);
 	d->start = 0;
 	if (kb.json)
@@ -582,6 +589,7 @@ static int dump_one_segment(struct dump *d, const struct kb_logdir *dir, size_t 
 		kb_json_object(&d->js, NULL);
 		kb_json_s64(&d->js, "base_offset", base);
 	}
+	d->is_active = kb_logdir_is_active(dir, path);
 	ret = kb_seg_open(dir, path, &seg) ?: dump_batches(d, &seg, dir->topic, dir->partition);
 	free(path);
 	if (d->indexes) {
