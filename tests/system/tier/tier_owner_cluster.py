@@ -9,12 +9,14 @@ import pathlib
 import re
 
 from backup_lib import PLACE, as_json
+from cluster_nodes import leader_of
 from tap import equal, say
 from tier_histories import copy, move
-from tier_lib import Service, fill, folder, in_state, lines, objects, offload, offloaded
-from tier_nodes import all_read, place, run
+from tier_lib import Service, fill, folder, in_state, lines, objects, offload, offloaded, offsets
+from tier_nodes import all_read, cluster, leader, place, run
 from waits import comes_true, wait_for
 
+ASKING = "asking the other nodes"
 WAITING = "to verify that no other copy"
 # A node could watch its mark, become able to vouch, and let another one watch in this time.
 QUIET_SECONDS = 110
@@ -89,6 +91,7 @@ def await_renewals(node, count):
 def snapshot(node):
     """Copy the node's disks, and wait until that copy is old and its peers can vouch."""
     wait_for(mark_of(node).exists)
+    await_renewals(node, 1)
     stop(node)
     for path in node.dir, node.daemon_dir:
         copy(path, f"{path}.snapshot")
@@ -137,16 +140,49 @@ def needs_command(name, nodes):
     say(comes_true(lambda: owners(nodes) == [True] * 3), "one command makes all nodes owners again")
 
 
+def rolled_back(name, nodes):
+    """The restored node has the only replica, and the store has its later records."""
+    first, _, third = nodes
+    offload(name, 100, node=place(name, third))
+    snapshot(third)
+    offload(name, 100, node=leader(name, [third]))
+    stop(third)
+    restore(third)
+    old, asked = objects(name), Service.all[2].log().count(ASKING)
+    pathlib.Path(third.dir, "remote-storage-mark.new").symlink_to("/dev/full")
+    start(third)
+    await_renewals(third, 2)
+    if leader_of([first], name, 0) is None:
+        cluster(first, "elect", "--unclean", "--all")
+    fill(name, 30, node=leader(name, [third]))
+    for when in "after it has rejoined", "after a restart of its service":
+        say(comes_true(lambda: offsets(name, node=third).remote_state == "not-owner") and
+            not comes_true(lambda: objects(name) != old, 20, 2),
+            f"a node does not replace the records that it has lost, {when}")
+        Service.all[2].restart()
+    equal("it has asked only once, although its disk had no room for the new mark",
+          Service.all[2].log().count(ASKING), asked + 1)
+    all_read("readers get the log's records", name, [third], lines(0, 130))
+    say("between offsets 100 and 199" in (said := Service.all[2].log()) and "tier own" in said,
+        "the service names the offsets and the command", said)
+    offload("other", 100, node=place("other", third))
+    first.run("topic", "delete", "--now", "other")
+    first.run("tier", "own", "--discard")
+    offloaded(name, 130, node=third)
+
+
 def running_twice(name, nodes):
     """The test renews the mark, as another copy of the third node would."""
     first, _, third = nodes
     service = Service.all[2]
     place(name, first)
+    await_renewals(third, 3)
     stop(third)
     move(third.dir)
     watches = service.log().count(WAITING)
     start(third)
     wait_for(lambda: service.log().count(WAITING) > watches)
+    equal("tier list does not call a node that is rejoining a copy", owners([third]), [None])
     mark = json.loads(mark_of(third).read_text())
     mark["serial"] += 1
     mark_of(third).write_text(json.dumps(mark))
@@ -176,4 +212,27 @@ def cloned(name, nodes):
     needs_command(name, nodes)
 
 
-run(purged, cut_off, restored, moved, running_twice, cloned)
+def newcomer(name, nodes):
+    """Without its marks, the second node is like an empty one that is added to a clone."""
+    first, second, third = nodes
+    place(name, first)
+    await_renewals(third, 1)
+    stop(third)
+    move(third.dir)
+    for service in Service.all[:2]:
+        service.kill()
+    mark_of(second).unlink()
+    pathlib.Path(second.dir, "remote-storage-mark").unlink()
+    for _ in range(2):
+        Service.all[1].restart()
+        wait_for(mark_of(second).exists)
+        await_renewals(second, 3)
+    before = mark_of(third).read_bytes()
+    start(third)
+    say(not comes_true(lambda: mark_of(third).read_bytes() != before, 60, 5),
+        "a node that is newer than the copy does not vouch for it")
+    Service.all[0].start()
+    needs_command(name, nodes)
+
+
+run(purged, cut_off, restored, moved, running_twice, rolled_back, cloned, newcomer)

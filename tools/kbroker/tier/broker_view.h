@@ -13,7 +13,7 @@
 #include "transfer/catalog.h"
 
 #define KB_CONFIG_TIER_OWNER	"remote.log.storage.owner"
-/* In that config, one of these and a random text follow the token while a node seems a copy. */
+/* In that config, one of these and a unique text follow the token while a node seems a copy. */
 #define KB_TOKEN_ASKED		'?'
 #define KB_TOKEN_VOUCHED	'+'
 

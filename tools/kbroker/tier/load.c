@@ -115,18 +115,25 @@ static int check_object(void *arg, const struct kb_tier_object *object)
 	return 1;
 }
 
-static void warn_of_foreign(const struct comparison *c, int64_t end)
+/* Returns 1 if the store has records above @end that must not be replaced, 0, or an error. */
+static int check_foreign(const struct comparison *c, int64_t end)
 {
 	struct kb_session *s = c->turn->session;
 	int64_t stored_end = kb_tier_index_end(&s->index);
+	int pauses;
 
-	if (s->told_foreign || stored_end <= end || (!c->foreign && stored_end <= c->turn->log.end))
-		return;
-	s->told_foreign = true;
+	if (stored_end <= end || (!c->foreign && stored_end <= c->turn->log.end))
+		return 0;
+	pauses = kb_tier_owner_has_rejoined(s->service->owner);
+	if (pauses < 0 || (!pauses && s->told_foreign))
+		return pauses;
+	s->told_foreign = !pauses;
 	kb_warn("the remote storage has records of %s partition %" PRId32
-		" between offsets %" PRId64 " and %" PRId64 " that the log lacks; "
-		"the log's own records replace them, so produce them again if you need them",
-		s->topic.name, s->folder.partition, end, stored_end - 1);
+		" between offsets %" PRId64 " and %" PRId64 " that the log lacks; %s",
+		s->topic.name, s->folder.partition, end, stored_end - 1,
+		pauses ? "a node was restored or moved, so uploads wait for 'kbroker tier own'" :
+		"the log's own records replace them, so produce them again if you need them");
+	return pauses;
 }
 
 /* A branch continues after a failed write, unless the log or the folder has changed otherwise. */
@@ -146,7 +153,7 @@ static int compare(struct kb_turn *turn, int term)
 	uint32_t highest = s->used_generation;
 	int64_t end = turn->log.local_start;
 	struct kb_tier_branch branch;
-	int err = 0;
+	int err = 0, pauses;
 
 	pthread_mutex_lock(&s->lock);
 	c.verified = s->end;
@@ -156,8 +163,10 @@ static int compare(struct kb_turn *turn, int term)
 	err = err ?: kb_turn_look(turn);
 	if (err)
 		return err;
-	if (term)
-		warn_of_foreign(&c, end);
+	/* Only a new term ends a pause, since the log can lose the batches that show its cause. */
+	pauses = !term ? 0 : s->paused && s->term == term ? 1 : check_foreign(&c, end);
+	if (pauses < 0)
+		return pauses;
 	/* The local start can have risen meanwhile, over the objects that the history names. */
 	end = MAX(end, turn->log.local_start);
 	err = kb_turn_remember(turn, end) ?: choose_branch(&c, end, &branch);
@@ -174,6 +183,7 @@ static int compare(struct kb_turn *turn, int term)
 		s->first_generation = s->first_generation ?: s->writer.generation;
 		s->branch = branch;
 		s->term = term;
+		s->paused = pauses;
 		s->end = end;
 		s->last = c.last;
 		s->compared = true;

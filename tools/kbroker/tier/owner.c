@@ -19,19 +19,23 @@
  *    "kbroker tier own". It does not take over when the original stops.
  * 5. The only exception is a node that was restored or moved within the owner's cluster. It takes
  *    a new mark if another node vouches for the cluster, and nobody renews its old mark for
- *    WATCH_MS. Only a node that has been the owner for the last WATCH_MS vouches.
+ *    WATCH_MS. Only a node that has been the owner for the last WATCH_MS vouches. It must have made
+ *    its first mark before the copy was taken, because an empty node needs no proof, and may have
+ *    been added to a clone.
+ * 6. Unlike "kbroker tier own", such a node has not compared its logs with the store. So it first
+ *    writes the term to REJOINED_KEY. In that term, no node replaces records that its log lacks.
  *
  * The file _tier/owner names an origin, which is the id of a cluster or of a standalone broker's
  * directory, and a token. A broker is the owner if it has that origin, its remote.log.storage.owner
  * has that token, and its marks agree. A standalone broker whose marks disagree sets its token to
  * NOBODY, and so does any node that sees a running original.
  *
- * A member of a cluster whose marks disagree appends KB_TOKEN_ASKED and a random text to the token.
- * The rest of its cluster may be copies as well, so that counts as NOBODY for every node that
- * cannot vouch, which includes all nodes of a clone. One that can vouch changes the character to
- * KB_TOKEN_VOUCHED, and the asking node then removes the request. The answer does not go through
- * the store, because a clone could read it there. A service of 0.7.0 pauses during a request, as it
- * does for any token that is not the store's.
+ * A member of a cluster whose marks disagree appends KB_TOKEN_ASKED, the time of its mark and a
+ * random text to the token. The rest of its cluster may be copies as well, so that counts as NOBODY
+ * for every node that cannot vouch, which includes all nodes of a clone. One that can vouch changes
+ * the character to KB_TOKEN_VOUCHED, and the asking node then removes the request. The answer does
+ * not go through the store, because a clone could read it there. A service of 0.7.0 pauses during a
+ * request, as it does for any token that is not the store's.
  *
  * A broker without a token claims a place that has no tiers, and gives itself the token FIRST. All
  * nodes of a cluster write the same file, so they cannot race. From then on, a new node that has
@@ -43,6 +47,7 @@
  */
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +58,7 @@
 #include "tier/json_file.h"
 #include "tier/owner_mark.h"
 
+#define REJOINED_KEY	KB_KEY_TIER "rejoined"
 #define FIRST		"first"
 #define NOBODY		"nobody"
 #define PAUSED		", so uploads are paused"
@@ -90,8 +96,10 @@ struct kb_tier_owner {
 	bool has_watched;
 	int64_t owned_ms;		/* since when it has been the owner without a break */
 	int64_t confirmed_ms;		/* when verify() last returned 1 */
-	char asked[KB_TIER_NAME_SIZE];	/* the random text of this node's request, or "" */
+	int64_t first_mark_time;	/* as in struct kb_mark */
+	char asked[KB_TIER_NAME_SIZE];	/* the text of this node's request, or "" */
 	bool is_vouched_for;		/* another node has answered that request */
+	struct kb_mark adopted;		/* the mark after that, until the directory has it */
 	int result;			/* returned by the last verify() */
 	char cause[CAUSE_SIZE];		/* the message for @result, unless that is 1 */
 	char term[KB_TIER_TERM_SIZE];	/* the owner's origin and token, if @result is 1 */
@@ -294,15 +302,24 @@ static bool is_unbroken(const struct kb_tier_owner *owner)
 
 static bool can_vouch(const struct kb_tier_owner *owner)
 {
-	return !owner->passive && is_unbroken(owner) && boot_ms() - owner->owned_ms >= WATCH_MS;
+	return !owner->passive && is_unbroken(owner) && boot_ms() - owner->owned_ms >= WATCH_MS &&
+	       owner->first_mark_time <= strtoll(owner->broker.request + 1, NULL, 10);
 }
 
 /* Without a @kind, remove the request. Returns 0 or a negative errno. */
-static int set_request(struct kb_tier_owner *owner, char kind, const char *random)
+static int set_request(struct kb_tier_owner *owner, char kind, const char *text)
 {
 	char request[KB_TIER_NAME_SIZE], value[2 * KB_TIER_NAME_SIZE];
+	struct kb_broker_view now;
+	int err = kb_broker_view_load(&owner->nl, &now);
 
-	snprintf(request, sizeof(request), "%c%.*s", kind, (int)sizeof(request) - 2, random);
+	if (err)
+		return err;
+	/* The store may have been slow, and "kbroker tier own" or another node faster. */
+	if (strcmp(now.token, owner->broker.token) || strcmp(now.request, owner->broker.request))
+		return kb_store_fail(KB_TIER_WATCHING,
+				     KB_CONFIG_TIER_OWNER " has changed; checking the owner again");
+	snprintf(request, sizeof(request), "%c%.*s", kind, (int)sizeof(request) - 2, text);
 	snprintf(value, sizeof(value), "%s%s", owner->broker.token, request);
 	if (kb_broker_view_set_token(&owner->nl, &owner->broker, value))
 		return kb_store_fail(-EIO, "cannot set " KB_CONFIG_TIER_OWNER);
@@ -311,20 +328,25 @@ static int set_request(struct kb_tier_owner *owner, char kind, const char *rando
 }
 
 /* Returns 1 if another node has vouched for the cluster; otherwise as verify(). */
-static int ask_peers(struct kb_tier_owner *owner, const char *cause)
+static int ask_peers(struct kb_tier_owner *owner, int64_t mark_time, const char *cause)
 {
 	const char *request = owner->broker.request;
+	char random[KB_TIER_NAME_SIZE];
+	int err;
 
 	if (owner->is_vouched_for)
 		return 1;
 	if (request[0] == KB_TOKEN_VOUCHED && owner->asked[0] &&
 	    !strcmp(request + 1, owner->asked)) {
-		int err = set_request(owner, '\0', "");
-
+		err = set_request(owner, '\0', "");
 		owner->is_vouched_for = !err;
 		return err ?: 1;
 	}
-	return kb_mark_random(owner->asked) ?: set_request(owner, KB_TOKEN_ASKED, owner->asked) ?:
+	err = kb_mark_random(random);
+	if (err)
+		return err;
+	snprintf(owner->asked, sizeof(owner->asked), "%" PRId64 "-%.16s", mark_time, random);
+	return set_request(owner, KB_TOKEN_ASKED, owner->asked) ?:
 	       kb_store_fail(KB_TIER_WATCHING, "%s %s; asking the other nodes whether they own %s",
 			     owner->broker.dir, cause, owner->store->location);
 }
@@ -333,6 +355,53 @@ static void forget_request(struct kb_tier_owner *owner)
 {
 	owner->asked[0] = '\0';
 	owner->is_vouched_for = false;
+}
+
+/* Continues from the higher of the two marks. Returns 0 or a negative errno. */
+static int adopt_mark(struct kb_tier_owner *owner, struct kb_marks *marks)
+{
+	const struct kb_mark *higher = marks->stored.serial >= marks->own.serial ? &marks->stored :
+										   &marks->own;
+	int err = kb_json_file_write(owner->store, REJOINED_KEY,
+				     json_pack("{s:s}", "term", owner->term));
+
+	if (err)
+		return err;
+	forget_request(owner);
+	owner->adopted = marks->here;
+	owner->adopted.serial = higher->serial;
+	strcpy(owner->adopted.random, higher->random);
+	marks->own = owner->adopted;
+	return renew_marks(owner, marks);
+}
+
+int kb_tier_owner_has_rejoined(struct kb_tier_owner *owner)
+{
+	char term[KB_TIER_TERM_SIZE];
+	json_t *json;
+	int ret = kb_json_file_read(owner->store, REJOINED_KEY, &json);
+
+	if (ret)
+		return ret == -ENOENT ? 0 : ret == -EBADMSG ? 1 : ret;
+	pthread_mutex_lock(&owner->mutex);
+	ret = !kb_json_text(json, "term", term, sizeof(term)) || !strcmp(term, owner->term);
+	pthread_mutex_unlock(&owner->mutex);
+	json_decref(json);
+	return ret;
+}
+
+/* A full disk keeps the mark that the node has given up. */
+static int load_marks(struct kb_tier_owner *owner, const char *term, struct kb_marks *marks)
+{
+	int err = kb_marks_load(owner->store, &owner->broker, term, marks);
+
+	if (err || strcmp(owner->adopted.term, term))
+		return err;
+	if (kb_marks_judge(marks) == KB_MARKS_PROVEN)
+		owner->adopted = (struct kb_mark) { 0 };
+	else
+		marks->own = owner->adopted;
+	return 0;
 }
 
 /* Deals with marks that disagree for @cause. Returns as verify(). */
@@ -344,19 +413,19 @@ static int replace_mark(struct kb_tier_owner *owner, struct kb_marks *marks, int
 			    strcmp(marks->stored.random, owner->watched.random));
 	int ret;
 
-	if (!owner->broker.clustered || owner->passive)
+	if (!owner->broker.clustered)
 		return resign(owner, cause);
+	if (owner->passive)
+		return kb_store_fail(-EAGAIN, "%s %s, and %s", owner->broker.dir, cause,
+				     "its service has not yet checked whether it may continue");
 	if (was_renewed)
 		return resign(owner, RUNNING_COPY);
-	ret = ask_peers(owner, cause);
+	ret = ask_peers(owner, marks->own_time, cause);
 	if (ret > 0)
 		ret = watch(owner, &marks->stored, asked_ms);
 	if (ret <= 0)
 		return ret;
-	forget_request(owner);
-	if (marks->stored.serial >= marks->own.serial)
-		marks->own = marks->stored;
-	return renew_marks(owner, marks) ?: 1;
+	return adopt_mark(owner, marks) ?: 1;
 }
 
 /* ---- the decision ---- */
@@ -366,10 +435,11 @@ static int check_marks(struct kb_tier_owner *owner, bool renew)
 	int64_t asked_ms = boot_ms();
 	enum kb_marks_verdict verdict;
 	struct kb_marks marks;
-	int ret = kb_marks_load(owner->store, &owner->broker, owner->term, &marks);
+	int ret = load_marks(owner, owner->term, &marks);
 
 	if (ret)
 		return ret;
+	owner->first_mark_time = marks.here.first_time;
 	verdict = kb_marks_judge(&marks);
 	switch (verdict) {
 	case KB_MARKS_MOVED:
@@ -467,6 +537,7 @@ static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
 		owner->watch_ms = NEVER;
 		owner->has_watched = false;
 		owner->confirmed_ms = NEVER;
+		owner->adopted = (struct kb_mark) { 0 };
 		forget_request(owner);
 	}
 	if (strcmp(broker.request, owner->broker.request))
@@ -493,7 +564,7 @@ static void keep_mark(struct kb_tier_owner *owner, int64_t now)
 	if (kb_owner_file_read(owner->store, &file))
 		return;
 	name_term(&file, term);
-	if (!kb_marks_load(owner->store, &owner->broker, term, &marks) && marks.own.serial &&
+	if (!load_marks(owner, term, &marks) && marks.own.serial &&
 	    kb_marks_judge(&marks) == KB_MARKS_PROVEN)
 		renew_marks(owner, &marks);
 }

@@ -58,6 +58,15 @@ int kb_tier_owner_term(struct kb_tier_owner *owner, enum kb_tier_intent intent,
 		       char term[KB_TIER_TERM_SIZE]);
 
 /**
+ * kb_tier_owner_has_rejoined() - has any node been restored in this term, without a command?
+ *
+ * Then nobody has agreed to give up the store's records that a log lacks.
+ *
+ * Return: 1, 0 or a negative errno.
+ */
+int kb_tier_owner_has_rejoined(struct kb_tier_owner *owner);
+
+/**
  * struct kb_owner_file - the file that says who owns a place
  * @origin: the id of the cluster, or of a standalone broker's directory
  * @token: the value that its remote.log.storage.owner must have

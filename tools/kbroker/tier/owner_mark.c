@@ -110,6 +110,8 @@ static void decode(const json_t *json, struct kb_mark *mark)
 	kb_json_text(json, "place", mark->place, sizeof(mark->place));
 	kb_json_text(json, "mount", mark->mount, sizeof(mark->mount));
 	kb_json_text(json, "beat", mark->beat, sizeof(mark->beat));
+	mark->time = json_integer_value(json_object_get(json, "time"));
+	mark->first_time = json_integer_value(json_object_get(json, "first_time"));
 	for (int i = 0; i < KB_MARK_PARTS; i++)
 		kb_json_text(json, part_names[i], mark->identity[i], sizeof(mark->identity[i]));
 	if (!kb_json_text(json, "term", mark->term, sizeof(mark->term)) ||
@@ -164,6 +166,8 @@ static int save(const struct kb_broker_view *broker, const struct kb_mark *mark)
 	FILE *file;
 	int err;
 
+	json_object_set_new(json, "time", json_integer(mark->time));
+	json_object_set_new(json, "first_time", json_integer(mark->first_time));
 	json_object_set_new(json, "place", json_string(mark->place));
 	json_object_set_new(json, "mount", json_string(mark->mount));
 	for (int i = 0; i < KB_MARK_PARTS; i++)
@@ -213,6 +217,9 @@ int kb_marks_load(struct kb_store *store, const struct kb_broker_view *broker, c
 	/* The store comes first, since another process may be renewing the marks. */
 	err = load_stored(store, key_of(broker, key), &marks->stored) ?:
 	      kb_mark_load(broker, &marks->own) ?: identify(broker->dir, &marks->here);
+	marks->own_time = marks->own.time;
+	marks->here.time = kb_now_ms();
+	marks->here.first_time = marks->own.serial ? marks->own.first_time : marks->here.time;
 	if (strcmp(marks->stored.term, term))
 		marks->stored = (struct kb_mark) { 0 };
 	if (strcmp(marks->own.term, term))

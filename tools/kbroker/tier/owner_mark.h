@@ -29,6 +29,8 @@ enum { KB_MARK_INODE, KB_MARK_BIRTH, KB_MARK_MACHINE, KB_MARK_PARTS };
  * @serial: counts the marks of that term
  * @random: tells apart marks that have the same serial number
  * @beat: changes with each renewal that the directory has no room for; only in the store
+ * @time: when it was made, in milliseconds since the epoch; only in the directory
+ * @first_time: the @time of the directory's first mark in any term; only in the directory
  * @place: a hash of the store's location; only in the directory
  * @identity: a hash of each part, or "" if that is unknown; only in the directory
  * @mount: a hash of the boot, the device and the inode, or ""; only in the directory
@@ -38,6 +40,8 @@ struct kb_mark {
 	int64_t serial;
 	char random[KB_TIER_NAME_SIZE];
 	char beat[KB_TIER_NAME_SIZE];
+	int64_t time;
+	int64_t first_time;
 	char place[KB_DIGEST_TEXT_SIZE];
 	char identity[KB_MARK_PARTS][KB_DIGEST_TEXT_SIZE];
 	char mount[KB_DIGEST_TEXT_SIZE];
@@ -47,12 +51,14 @@ struct kb_mark {
  * struct kb_marks - the marks of a node in one term
  * @stored: the one in the store
  * @own: the one in the directory
- * @here: only the term, and the present identity and mount of the directory
+ * @here: only the term, the times, and the present identity and mount of the directory
+ * @own_time: the time of the directory's mark, even if that is of another term; or 0
  */
 struct kb_marks {
 	struct kb_mark stored;
 	struct kb_mark own;
 	struct kb_mark here;
+	int64_t own_time;
 };
 
 /** enum kb_marks_verdict - the state of the directory, according to the marks */

@@ -20,7 +20,8 @@ bool kb_session_may_change(const struct kb_session *s)
 {
 	int term = s->service->term;
 
-	return s->compared && s->term && !s->rules.conflict && (term < 0 || term == s->term);
+	return s->compared && s->term && !s->paused && !s->rules.conflict &&
+	       (term < 0 || term == s->term);
 }
 
 static enum kbroker_remote_state state_of(const struct kb_session *s)
@@ -38,7 +39,8 @@ static enum kbroker_remote_state state_of(const struct kb_session *s)
 		return KBROKER_REMOTE_STATE_CONFLICT;
 	if (kb_session_may_change(s))
 		return KBROKER_REMOTE_STATE_OK;
-	return s->service->denied ? KBROKER_REMOTE_STATE_NOT_OWNER : KBROKER_REMOTE_STATE_LOADING;
+	return s->service->denied || s->paused ? KBROKER_REMOTE_STATE_NOT_OWNER :
+						 KBROKER_REMOTE_STATE_LOADING;
 }
 
 static void find_loss(const struct kb_session *s, struct kbroker_tier_report *report)

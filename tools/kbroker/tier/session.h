@@ -25,7 +25,7 @@ enum kb_session_work {
  * @lock: guards the following members
  * @over: the broker no longer leads the partition in that epoch
  * @scheduled: it waits for a writer, or has one. Only that writer changes @index, @writer,
- *	@branch, @last and @term, and it reads them without the lock
+ *	@branch, @last, @term and @paused, and it reads them without the lock
  * @rules: the effect of its topic's configs
  * @log: the partition as it was seen last
  * @start_seen_ms: when the log start was first seen to have its value
@@ -36,6 +36,7 @@ enum kb_session_work {
  * @loaded_ms: when it was done last, or 0
  * @doubts: counts how often the result of a comparison has become void
  * @term: the ownership at that time, as from kb_tier_service_term(); 0 also in a conflict
+ * @paused: uploads in that term would replace records that only the store has
  * @writer: for the keys that it writes
  * @branch: for the objects that it writes
  * @used_generation: the last generation in which it has tried to write, or 0
@@ -74,6 +75,7 @@ struct kb_session {
 	int64_t loaded_ms;
 	unsigned int doubts;
 	int term;
+	bool paused;
 	struct kb_tier_writer writer;
 	struct kb_tier_branch branch;
 	uint32_t used_generation;
