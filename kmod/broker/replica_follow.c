@@ -319,14 +319,16 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 				   s32 leader_epoch, s64 hw, struct kbr_batch_verdict *verdicts,
 				   s64 age_ms, s64 *end, size_t *used)
 {
+	s64 now_ms = kbr_clock_now_ms();
 	struct kbr_append append = {
 		.buf = buf,
 		.verdicts = verdicts,
 		.as_follower = true,
 		.syncs = !READ_ONCE(part->topic->config.flush_async),
 		.follows = *end,
-		.now_ms = kbr_clock_now_ms(),
-		.age_ms = age_ms,
+		.now_ms = now_ms,
+		/* If the clock is behind, its correction would not apply to a backdated file. */
+		.age_ms = READ_ONCE(part->topic->broker->latest_ms) > now_ms ? 0 : age_ms,
 	};
 	bool markers = false;
 	int size, err;

@@ -582,15 +582,14 @@ static int kbr_clean_map(struct kbr_log *log, struct kbr_cleaning *c, size_t *by
  * A merged segment is as young as its last source, so repeated merges would keep records from
  * expiring. Each stays within one of the fixed periods into which the retention time is divided.
  */
-static bool kbr_clean_may_merge(struct kbr_log *log, struct kbr_segment *a, struct kbr_segment *b)
+bool kbr_clean_may_merge(const struct kbr_log *log, s64 a_ms, s64 b_ms)
 {
 	s64 ms = READ_ONCE(log->config->retention_ms);
 
 	if (ms < 0 || !READ_ONCE(log->config->retain))
 		return true;
 	ms = div_s64(ms, KBR_CLEAN_PERIODS) + 1;
-	return div64_s64(kbr_log_written_ms(log, a), ms) ==
-	       div64_s64(kbr_log_written_ms(log, b), ms);
+	return div64_s64(a_ms, ms) == div64_s64(b_ms, ms);
 }
 
 /*
@@ -613,9 +612,11 @@ static bool kbr_clean_gather(struct kbr_log *log, struct kbr_cleaning *c, u64 wr
 	mutex_unlock(&log->lock);
 	if (!seg)
 		return false;
-	if (next > c->end || (c->sources && (written + seg->size > bytes_max ||
-					     next - 1 - c->source[0]->base > S32_MAX ||
-					     !kbr_clean_may_merge(log, c->source[0], seg)))) {
+	if (next > c->end ||
+	    (c->sources && (written + seg->size > bytes_max ||
+			    next - 1 - c->source[0]->base > S32_MAX ||
+			    !kbr_clean_may_merge(log, kbr_log_written_ms(log, c->source[0]),
+						 kbr_log_written_ms(log, seg))))) {
 		kbr_segment_put(seg);
 		return false;
 	}

@@ -15,6 +15,9 @@
 #include "storage/log_internal.h"
 #include "storage/txn_abort.h"
 
+/** kbr_clean_may_merge() - may records that have arrived at these two times share a segment? */
+bool kbr_clean_may_merge(const struct kbr_log *log, s64 a_ms, s64 b_ms);
+
 /* ---- clean_txn.c: which transactions were aborted ---- */
 
 /**

@@ -719,7 +719,9 @@ static void kbr_vfs_set_mtime(struct kbr_file *f, s64 ms)
 	attr.ia_mtime = ns_to_timespec64(ms * NSEC_PER_MSEC);
 	old = override_creds(kbr_vfs_dir(f->dir)->cred);
 	inode_lock(file_inode(filp));
-	notify_change(kbr_mnt_idmap(filp->f_path.mnt), filp->f_path.dentry, &attr, NULL);
+	/* With a tail, the next sync would replace the time. */
+	if (!notify_change(kbr_mnt_idmap(filp->f_path.mnt), filp->f_path.dentry, &attr, NULL))
+		kbr_vfs_set_tail(kbr_vfs_file(f), NULL);
 	inode_unlock(file_inode(filp));
 	revert_creds(old);
 	mnt_drop_write_file(filp);

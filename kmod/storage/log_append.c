@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "codec/txn_marker.h"
+#include "storage/clean.h"
 #include "storage/log_internal.h"
 
 /* The state that the steps of one append share */
@@ -266,6 +267,9 @@ static s64 kbr_log_age_ms_locked(struct kbr_log *log, s64 timestamp, s64 now_ms)
 	return timestamp < seg->first_timestamp ? 0 : timestamp - seg->first_timestamp;
 }
 
+/* The arrivals that a leader reports for one of its segments can differ by this much. */
+#define KBR_APPEND_AGE_ERROR_MS	60000
+
 /* When the batches of @append reached the leader */
 static s64 kbr_append_arrived_ms(const struct kbr_append *append)
 {
@@ -277,13 +281,17 @@ static bool kbr_append_must_roll(struct kbr_log *log, const struct kbr_log_appen
 {
 	const struct kbr_log_config *config = log->config;
 	struct kbr_segment *seg = kbr_log_active_locked(log);
-	s64 age = kbr_log_age_ms_locked(log, a->max_timestamp, a->append->now_ms);
+	s64 arrived_ms = kbr_append_arrived_ms(a->append);
+	s64 age = kbr_log_age_ms_locked(log, a->max_timestamp, arrived_ms);
 	s64 segment_ms = kbr_log_segment_ms(config);
 	u32 bytes_max = min_t(u32, READ_ONCE(config->segment_bytes), KBR_SEGMENT_BYTES_MAX);
 
 	/* A copy must not put records into one segment that have arrived far apart. */
-	if (unlikely(a->append->age_ms))
-		age = max(age, kbr_append_arrived_ms(a->append) - seg->created_ms);
+	if (unlikely(a->append->age_ms) && arrived_ms - seg->created_ms > KBR_APPEND_AGE_ERROR_MS) {
+		if (!kbr_clean_may_merge(log, seg->created_ms, arrived_ms))
+			return seg->size;
+		age = max(age, arrived_ms - seg->created_ms);
+	}
 	return seg->size &&
 	       (seg->size + a->len > bytes_max ||
 		age > segment_ms - min_t(s64, seg->jitter_ms, segment_ms) ||

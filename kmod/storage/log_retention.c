@@ -274,6 +274,8 @@ static bool kbr_log_is_evictable(struct kbr_log *log, const struct kbr_segment_l
 	newest = kbr_log_largest_timestamp(log, seg);
 	if (newest > now_ms)
 		newest = kbr_log_written_ms(log, seg);
+	else if (READ_ONCE(log->config->local_retention_ms) == -2)
+		return kbr_log_is_aged(log, list, i, now_ms, ms);
 	return kbr_log_has_aged(log, list, i, newest, now_ms, ms);
 }
 

@@ -575,6 +575,20 @@ static void vfs_append_time(struct kunit *test)
 	vfs_drop_on_ext4(test, file);
 }
 
+/* The sync after a write in place keeps a time that was set since. */
+static void vfs_ages_despite_sync(struct kunit *test)
+{
+	struct kbr_file *file = vfs_make_on_ext4(test, 0);
+
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "x", 1, 0), 0);
+	/* This disk's blocks are too small for such a write, so leave the tail as it would. */
+	kbr_vfs_file(file)->tail = kbr_filemap_get_folio(kbr_vfs_file(file)->filp->f_mapping, 0);
+	kbr_file_set_mtime(file, 1000000000000);
+	KUNIT_EXPECT_EQ(test, kbr_file_sync(file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_mtime_ms(file), 1000000000000);
+	vfs_drop_on_ext4(test, file);
+}
+
 /* After either kind of sync, Linux counts a file's age from the next write. */
 static void vfs_dirty_age(struct kunit *test)
 {
@@ -616,6 +630,7 @@ static struct kunit_case vfs_tests[] = {
 	KUNIT_CASE(vfs_direct),
 	KUNIT_CASE(vfs_synced),
 	KUNIT_CASE(vfs_append_time),
+	KUNIT_CASE(vfs_ages_despite_sync),
 	KUNIT_CASE(vfs_dirty_age),
 	KUNIT_CASE(vfs_errnos),
 	{}

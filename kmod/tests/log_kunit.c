@@ -397,29 +397,71 @@ static void log_ages_despite_future_files(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + 1), 430);
 }
 
+/* Append a record as a follower. It has reached the leader @age_ms ago. */
+static void log_copy(struct kunit *test, s64 timestamp, s64 age_ms)
+{
+	const struct fix_batch b = { .records = 1, .timestamp = timestamp, .producer_id = -1 };
+	struct fix *fix = test->priv;
+	s64 end = kbr_log_end(&fix->log);
+	struct kbr_append append;
+
+	fix_reset(fix);
+	KUNIT_ASSERT_TRUE(test, fix_add(fix, &b));
+	kbr_batch_stamp(fix->buf, end, 0);
+	fix->verdicts->batch.base_offset = end;
+	fix->verdicts->batch.leader_epoch = 0;
+	append = (struct kbr_append) {
+		.buf = fix->buf, .len = fix->len, .verdicts = fix->verdicts, .batches = 1,
+		.as_follower = true, .follows = end,
+		.now_ms = kbr_clock_now_ms(), .age_ms = age_ms,
+	};
+	KUNIT_ASSERT_EQ(test, kbr_log_append(&fix->log, &append, false), 0);
+}
+
+/* A copy of an old segment stays one segment, also if its records have no timestamps. */
+static void log_ages_without_timestamps(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+	int i;
+
+	fix->config.segment_ms = LOG_DAY_MS;
+	log_set_clock(LOG_ARRIVAL_MS);
+	for (i = 0; i < 3; i++)
+		log_copy(test, -1, 2 * LOG_DAY_MS);
+	KUNIT_EXPECT_EQ(test, log_segments(test), 1U);
+}
+
+/* A copy does not merge what has arrived days apart, even if segment.ms allows it. */
+static void log_ages_despite_copy(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+	int i;
+
+	fix->config.segment_ms = 7 * LOG_DAY_MS;
+	fix->config.retention_ms = 7 * LOG_DAY_MS;
+	log_set_clock(LOG_ARRIVAL_MS + 6 * LOG_DAY_MS);
+	log_copy(test, 5000, 6 * LOG_DAY_MS);
+	log_copy(test, 5000, 4 * LOG_DAY_MS);
+	KUNIT_EXPECT_EQ(test, log_start_after(test, 7 * LOG_DAY_MS + 1), 1);
+
+	/* The ages of one segment vary a little, which must not split it. */
+	fix->config.retention_ms = 0;
+	for (i = 0; i < 3; i++)
+		log_copy(test, 5000, LOG_DAY_MS - 1000 * i);
+	KUNIT_EXPECT_EQ(test, log_segments(test), 2U);
+}
+
 /* A follower copies, on day 6, records that have reached its leader on days 0, 2 and 4. */
 static void log_ages_like_leader(struct kunit *test)
 {
-	const struct fix_batch b = { .records = 1, .timestamp = 5000, .producer_id = -1 };
 	struct fix *fix = test->priv;
-	struct kbr_append append;
-	s64 i;
+	int i;
 
 	fix->config.segment_ms = 3 * LOG_DAY_MS;
+	fix->config.retention_ms = -1;
 	log_set_clock(LOG_ARRIVAL_MS + 6 * LOG_DAY_MS);
-	for (i = 0; i < 3; i++) {
-		fix_reset(fix);
-		KUNIT_ASSERT_TRUE(test, fix_add(fix, &b));
-		kbr_batch_stamp(fix->buf, i, 0);
-		fix->verdicts->batch.base_offset = i;
-		fix->verdicts->batch.leader_epoch = 0;
-		append = (struct kbr_append) {
-			.buf = fix->buf, .len = fix->len, .verdicts = fix->verdicts, .batches = 1,
-			.as_follower = true, .follows = i,
-			.now_ms = kbr_clock_now_ms(), .age_ms = (6 - 2 * i) * LOG_DAY_MS,
-		};
-		KUNIT_ASSERT_EQ(test, kbr_log_append(&fix->log, &append, false), 0);
-	}
+	for (i = 0; i < 3; i++)
+		log_copy(test, 5000, (6 - 2 * i) * LOG_DAY_MS);
 	KUNIT_EXPECT_EQ(test, log_start_after(test, 9 * LOG_DAY_MS), 0);
 	KUNIT_EXPECT_EQ(test, log_start_after(test, 9 * LOG_DAY_MS + 1), 2);
 	KUNIT_EXPECT_EQ(test, log_start_after(test, 11 * LOG_DAY_MS), 2);
@@ -876,6 +918,8 @@ static struct kunit_case log_cases[] = {
 	KUNIT_CASE(log_ages_despite_cuts),
 	KUNIT_CASE(log_ages_despite_replay),
 	KUNIT_CASE(log_ages_despite_future_files),
+	KUNIT_CASE(log_ages_without_timestamps),
+	KUNIT_CASE(log_ages_despite_copy),
 	KUNIT_CASE(log_ages_like_leader),
 	KUNIT_CASE(log_retains_by_bytes),
 	KUNIT_CASE(log_map_outlives_removal),

@@ -176,6 +176,21 @@ static void kbr_floor_test_local_limits(struct kunit *test)
 	kbr_floor_expect(test, fix, 40, 40);
 }
 
+/* By default, records with old timestamps stay on the disk for retention.ms too. */
+static void kbr_floor_test_ages_from_arrival(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	KUNIT_ASSERT_EQ(test, fix_append_one(fix, 10, 20, 5000), 0);
+	KUNIT_ASSERT_EQ(test, fix_commit(fix), 0);
+	KUNIT_ASSERT_EQ(test, kbr_floor_report(fix, .end = 10), 0);
+	fix->config.retention_ms = 1000;
+	kbr_floor_retain(test, 0, 1000);
+	kbr_floor_expect(test, fix, 0, 0);
+	kbr_floor_retain(test, 0, 1001);
+	kbr_floor_expect(test, fix, 10, 10);
+}
+
 static void kbr_floor_test_expiry(struct kunit *test)
 {
 	const struct kbroker_tier_age two = { 20, KBR_FLOOR_MS + 1009 };
@@ -361,6 +376,7 @@ static struct kunit_case kbr_floor_cases[] = {
 	KUNIT_CASE(kbr_floor_test_saved_only),
 	KUNIT_CASE(kbr_floor_test_epochs),
 	KUNIT_CASE(kbr_floor_test_local_limits),
+	KUNIT_CASE(kbr_floor_test_ages_from_arrival),
 	KUNIT_CASE(kbr_floor_test_expiry),
 	KUNIT_CASE(kbr_floor_test_hold),
 	KUNIT_CASE(kbr_floor_test_reported_start),

@@ -9,6 +9,7 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
+#include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
 #include "broker/partition_read.h"
@@ -25,6 +26,7 @@
 #include "codec/txn_marker.h"
 #include "control/config_set.h"
 #include "control/fetcher_ops.h"
+#include "server/api/fetch_follower.h"
 #include "storage/log_internal.h"
 
 struct kbr_rep_test {
@@ -1482,9 +1484,59 @@ static void kbr_replica_test_async(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* The age of the first record, as a follower would be told */
+static s64 kbr_rep_age_ms(struct kunit *test, struct kbr_rep_test *rt)
+{
+	struct kbr_fetch_part fp = { .topic = rt->topic, .part = rt->part };
+	struct kbr_log_slice slice;
+	s64 ms;
+
+	KUNIT_ASSERT_EQ(test, kbr_log_map(&rt->part->log, &fp.pos, S64_MAX, 1024, &slice), 1);
+	ms = kbr_fetch_age_ms(&fp, &slice);
+	kbr_log_unmap(&slice);
+	return ms;
+}
+
+/* A clock that its broker distrusts makes no record older, at a follower or at a leader. */
+static void kbr_replica_test_ages_despite_clock(struct kunit *test)
+{
+	const s64 day = KBR_CLOCK_DOUBT_MS, hour = day / 24;
+	static s64 now_ms;
+	struct kbr_rep_test rt;
+	size_t len;
+
+	WRITE_ONCE(now_ms, 1700000000000);
+	kbr_clock_set_fake(&now_ms);
+	kbr_rep_begin(test, &rt, "retention.ms", "-1");
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+	kbr_clock_set_error(-30 * day);
+	kbr_rep_upkeep(&rt);
+	len = kbr_rep_batch(&rt, 0, 0, 1, rt.state.leader_epoch);
+	KUNIT_EXPECT_EQ(test,
+			kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 1, 0, day),
+			0);
+	kbr_clock_set_error(0);
+	kbr_rep_upkeep(&rt);
+	WRITE_ONCE(now_ms, now_ms + hour);
+	kbr_rep_upkeep(&rt);
+	KUNIT_EXPECT_EQ(test, kbr_rep_age_ms(test, &rt), hour);
+
+	/* The clock is a hundred days ahead after a restart. */
+	KUNIT_EXPECT_EQ(test, kbr_log_sync_now(&rt.part->log), 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(rt.topic->broker), 0);
+	kbr_clock_set_error(100 * day);
+	KUNIT_EXPECT_LE(test, kbr_rep_age_ms(test, &rt), hour);
+	kbr_rep_crash(test, &rt);
+	KUNIT_EXPECT_LE(test, kbr_rep_age_ms(test, &rt), hour);
+	kbr_rep_end(&rt);
+	kbr_clock_set_error(0);
+	kbr_clock_set_fake(NULL);
+}
+
 static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_watermark),
 	KUNIT_CASE(kbr_replica_test_readers_end),
+	KUNIT_CASE(kbr_replica_test_ages_despite_clock),
 	KUNIT_CASE(kbr_replica_test_delete),
 	KUNIT_CASE(kbr_replica_test_min_isr),
 	KUNIT_CASE(kbr_replica_test_min_told),

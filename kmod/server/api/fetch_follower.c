@@ -105,7 +105,8 @@ s64 kbr_fetch_age_ms(const struct kbr_fetch_part *fp, const struct kbr_log_slice
 
 	if (!slice->seg || !kbr_cluster_has_level(fp->topic->broker, 11))
 		return 0;
-	ms = kbr_clock_now_ms() -
+	/* As for retention, a clock that is ahead and distrusted makes no record older. */
+	ms = min(kbr_clock_now_ms(), READ_ONCE(fp->topic->broker->expiry_ms)) -
 	     kbr_clock_jumps_correct(&fp->part->log.env->jumps, kbr_file_mtime_ms(slice->file));
 	return ms >= KBR_FETCH_AGE_MS_MIN ? ms : 0;
 }
