@@ -196,8 +196,20 @@ def again():
     ends_with("old records are restored", 0, doomed)
     equal("and kept", values("old"), [b"ancient"])
     kbroker("partition", "delete-records", "old", "0", "--offset", "1")
-    ends_with("a repetition does not claim records that are deleted", 0, doomed,
-              "has deleted 1 of the backup's offsets")
+    ends_with("a repetition does not claim records that are deleted", 1, doomed,
+              "1 of the backup's 1 offsets have since been deleted")
+
+
+def too_large():
+    anew()
+    path = topic("t")
+    for _ in range(3):
+        write(path, LINES, b"a\n")
+        kbroker("backup", PLACE)
+    ends_with("a restore that retention.bytes would undo is refused", 1,
+              ("restore", PLACE, "t", "--as", "small", "--config", "retention.bytes=0"),
+              "retention would immediately delete", "retention.bytes=-1")
+    equal("before it begins", values("small"), None)
 
 
 def choices():
@@ -253,7 +265,8 @@ def periods():
 
 
 def main():
-    for part in (until, broken_histories, stale, access, transactions, unreadable, again, choices, periods):
+    for part in (until, broken_histories, stale, access, transactions, unreadable, again, too_large,
+                 choices, periods):
         part()
     shutil.rmtree(PLACE)
 

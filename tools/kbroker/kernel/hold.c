@@ -13,6 +13,8 @@
 
 /* From this level on, the leaders of a cluster can ask for the positions of all groups. */
 #define POSITIONS_LEVEL	11
+/* From this level, every node counts the age of records from their arrival. */
+#define ARRIVAL_LEVEL	11
 
 static bool has_both_policies(const char *value)
 {
@@ -106,6 +108,22 @@ uint32_t kb_cluster_level(struct kb_nl *nl)
 
 	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, 0), take_level, &level);
 	return level;
+}
+
+static void take_ages(const struct kb_nl_msg *msg, void *from_arrival)
+{
+	const struct nlattr *level = msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL] ?:
+				     msg->attrs[KBROKER_A_CLUSTER_LEVEL];
+
+	*(bool *)from_arrival = kb_attr_u32(level) >= ARRIVAL_LEVEL;
+}
+
+bool kb_retention_counts_arrival(struct kb_nl *nl)
+{
+	bool from_arrival = false;
+
+	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, 0), take_ages, &from_arrival);
+	return from_arrival;
 }
 
 bool kb_retention_is_unset(struct kb_nl *nl, const char *topic)

@@ -59,6 +59,8 @@ struct kb_hold_report kb_hold_report_ask(struct kb_nl *nl, const char *topic);
 void kb_hold_report_free(struct kb_hold_report *report);
 /** kb_cluster_level() - the level of the broker's cluster; 0 if it is standalone or unknown */
 uint32_t kb_cluster_level(struct kb_nl *nl);
+/** kb_retention_counts_arrival() - does every node keep records that have old timestamps? */
+bool kb_retention_counts_arrival(struct kb_nl *nl);
 /** kb_retention_is_unset() - has neither @topic nor its broker set a time? @topic may be NULL */
 bool kb_retention_is_unset(struct kb_nl *nl, const char *topic);
 /** kb_positions_hold() - does the position of every group hold its records? @topic may be NULL */

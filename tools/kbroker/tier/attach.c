@@ -236,7 +236,7 @@ static int plan_target(struct kb_restoring *r, struct kb_restore_target *target)
 	if (!kb_tier_is_enabled(&planned))
 		return kb_usage("an attached topic needs " KB_CONFIG_TIER_ENABLE "=true");
 	return kb_restore_take_tier(r, target, tier_id(target)) ?:
-	       kb_restore_check_retention(target);
+	       kb_restore_check_retention(r, target);
 }
 
 static int plan(struct kb_restoring *r)

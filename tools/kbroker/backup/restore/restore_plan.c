@@ -355,7 +355,8 @@ int kb_restore_plan(struct kb_restoring *r)
 	ret = ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r) ?:
 	      kb_restore_plan_broker(r) ?: kb_restore_plan_tiers(r);
 	for (i = 0; i < r->count && ret == KB_OK; i++)
-		ret = kb_restore_check_retention(&r->targets[i]);
+		refused |= kb_restore_check_retention(r, &r->targets[i]) != KB_OK;
+	ret = ret ?: refused ? KB_REFUSED : KB_OK;
 	if (ret == KB_OK)
 		name_what_lacks(r);
 	return ret;

@@ -173,15 +173,31 @@ int kb_restore_check_options(const struct kb_restoring *r, const struct kb_resto
 	return ret;
 }
 
-/* Copied records arrive now, so only those that stay in their tier can be too old. */
-static bool is_older(const struct kb_run *run, int64_t ms)
+/**
+ * struct limits - the retention of a restored topic
+ * @ms: the age at which records expire, or -1
+ * @bytes: the size of a partition, or -1
+ * @from_arrival: copied records count as new, so only those that stay in their tier can be too old
+ */
+struct limits {
+	int64_t ms;
+	int64_t bytes;
+	bool from_arrival;
+};
+
+static bool is_older(const struct kb_run *run, const struct limits *limits, bool surely)
 {
-	return ms >= 0 && run->tier && run->tier->object &&
-	       kb_tier_object_time(run->tier->object) < kb_now_ms() - ms;
+	if (limits->ms < 0)
+		return false;
+	if (!limits->from_arrival)
+		return (surely ? run->newest : run->oldest) < kb_now_ms() - limits->ms;
+	return run->tier && run->tier->object &&
+	       kb_tier_object_time(run->tier->object) < kb_now_ms() - limits->ms;
 }
 
-/* How many records retention deletes at once. An object at the size limit counts unless @surely. */
-static int64_t count_expired(const struct kb_saved_partition *part, int64_t end, int64_t ms, int64_t bytes, bool surely)
+/* How many records retention deletes at once. An object at a limit counts unless @surely. */
+static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
+			     const struct limits *limits, bool surely)
 {
 	int64_t expired = 0, size = 0;
 	size_t i;
@@ -191,8 +207,8 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	for (i = 0; i < part->count && part->runs[i].first < end; i++) {
 		const struct kb_run *run = &part->runs[i];
 
-		if (run->records && !is_older(run, ms) &&
-		    (bytes < 0 || size - (surely ? run->bytes : 0) <= bytes))
+		if (run->records && !is_older(run, limits, surely) &&
+		    (limits->bytes < 0 || size - (surely ? run->bytes : 0) <= limits->bytes))
 			break;
 		expired += run->records;
 		size -= run->bytes;
@@ -200,13 +216,24 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	return expired;
 }
 
-static void warn_of_deleted(const struct kb_restore_target *target)
+static int check_deleted(const struct kb_restore_target *target)
 {
+	int64_t offsets = 0;
+
+	for (int32_t p = 0; p < target->saved->topic.partitions; p++)
+		offsets += target->ends[p] - target->saved->parts[p].start;
+	if (target->deleted > offsets / 2)
+		return kb_fail(ENODATA,
+			       "delete it and restore it again, or leave it out with --exclude",
+			       "topic %s was restored, but %" PRId64 " of the backup's %" PRId64
+			       " offsets have since been deleted", target->name, target->deleted,
+			       offsets);
 	if (target->deleted)
 		kb_warn_hint("if you need them, restore the topic with --as and '--config retention.ms=-1'",
 			     "topic %s has deleted %" PRId64
 			     " of the backup's offsets since it was restored",
 			     target->name, target->deleted);
+	return KB_OK;
 }
 
 /* A mirror's topic has no retention.bytes until its promotion, which a restore as an ordinary topic skips. */
@@ -230,35 +257,41 @@ static int64_t held_ms(const struct kb_restore_target *target, int64_t retention
 
 	if (!groups || !groups->value || !*groups->value)
 		return retention_ms;
+	/* For copied records, the time of a hold begins again. */
+	if (!target->attaches)
+		return -1;
 	return kb_hold_retention_ms(retention_ms, max_ms ? max_ms->value : NULL);
 }
 
-int kb_restore_check_retention(const struct kb_restore_target *target)
+int kb_restore_check_retention(struct kb_restoring *r, const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
-	int64_t ms = target->attaches ? kb_config_number(&target->configs, "retention.ms") : -1;
-	int64_t bytes = kb_config_number(&target->configs, "retention.bytes");
+	struct limits limits = {
+		.ms = kb_config_number(&target->configs, "retention.ms"),
+		.bytes = kb_config_number(&target->configs, "retention.bytes"),
+		.from_arrival = kb_retention_counts_arrival(&r->nl),
+	}, with_hold;
 	int64_t most = 0, least = 0;
 	int32_t p;
 
-	if (!kb_target_unfinished(target)) {
-		warn_of_deleted(target);
-		return KB_OK;
-	}
+	if (!kb_target_unfinished(target))
+		return check_deleted(target);
 	if (policy && policy->value && !strstr(policy->value, "delete"))
 		return KB_OK;
 	warn_of_size(target);
 	if (!target->records)
 		return KB_OK;
+	if (limits.from_arrival && !target->attaches)
+		limits.ms = -1;
+	with_hold = limits;
+	with_hold.ms = held_ms(target, limits.ms);
 	for (p = 0; p < target->saved->topic.partitions; p++) {
-		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
-		least += count_expired(&target->saved->parts[p], target->ends[p],
-				       held_ms(target, ms), bytes, true);
+		most += count_expired(&target->saved->parts[p], target->ends[p], &limits, false);
+		least += count_expired(&target->saved->parts[p], target->ends[p], &with_hold, true);
 	}
 	if (most > target->records)
 		most = target->records;
-	/* A tier may have the only copy, whereas a backup stays as it is. */
-	if (target->attaches && least > target->records / 2)
+	if (least > target->records / 2)
 		return kb_fail(ETIME,
 			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them",
 			       "retention would immediately delete up to %" PRId64

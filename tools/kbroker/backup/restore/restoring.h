@@ -179,8 +179,8 @@ bool kb_restore_same_configs(const struct kb_restore_target *target, const struc
 /** kb_restore_check_options() - refuse options that would have no effect on the finished topic @there */
 int kb_restore_check_options(const struct kb_restoring *r, const struct kb_restore_target *target,
 			     const struct kb_topic *there);
-/** kb_restore_check_retention() - warn of what retention deletes; refuse most of a tier */
-int kb_restore_check_retention(const struct kb_restore_target *target);
+/** kb_restore_check_retention() - warn of what retention deletes; refuse if that is most */
+int kb_restore_check_retention(struct kb_restoring *r, const struct kb_restore_target *target);
 /** kb_restore_create() - create the topic as a mirror that deletes nothing */
 int kb_restore_create(struct kb_restoring *r, const struct kb_restore_target *target);
 /** kb_restore_trim() - set the topic's log start offsets to the saved ones */
