@@ -43,9 +43,7 @@ def configs():
     equal("a new topic gets the local configs", [there.config("t.archive", name) for name in ("retention.ms", "segment.ms")], ["-1", "7200000"])
     say(there.config("t.small", "retention.bytes") == "-1" and "type=LogAppendTime, retention.bytes=100000, retention.ms=3600000" in mirror.log(),
         "but none that would remove or restamp records, and these are named", mirror.log())
-    stops(mirror, "a partition stops before a record that the target's retention would remove", "t.existing", "offset 1 immediately")
-    there.run("topic", "alter", "t.existing", "--config", "retention.ms=-1")
-    mirror.has_all("and goes on when the target keeps it", "t.existing")
+    mirror.has_all("a kbroker gets records that are older than its retention", "t.existing")
     return mirror
 
 
@@ -87,7 +85,34 @@ def timestamp_zero():
     mirror.stop()
 
 
-def unknown_retention():
+def like_kafka():
+    """The mirror recognizes a kbroker by a config that Kafka lacks."""
+    proxy = Proxy()
+    proxy.change = lambda api, response: response.replace(b"flush.policy", b"other.config")
+    return proxy
+
+
+def old_records():
+    for topic, local in ("k.kept", "-1"), ("k.import", "7d"), ("k.outage", "7d"):
+        here.create(topic, 1, f"retention.ms={local}")
+        there.create(topic)
+    put("k.kept", 1, 40, 0)
+    put("k.import", 40)
+    put("k.outage", 8)
+    mirror = Forwarder("old", "k.*", "--id", "old", target=PROXY)
+    stops(mirror, "a partition stops before a record that Kafka's retention would remove",
+          "k.kept", "offset 1 immediately")
+    stops(mirror, "also if only its arrival keeps it here", "k.import", "offset 0 immediately")
+    mirror.has_all("but not if it may have expired here during an outage", "k.outage")
+    mirror.soon("the mirror catches up", lambda: mirror.part("k.outage").get("lag_ms") == 0)
+    put("k.outage", 8)
+    stops(mirror, "so it knows that the next one is new", "k.outage", "offset 1 immediately")
+    there.run("topic", "alter", "k.kept", "--config", "retention.ms=-1")
+    mirror.has_all("a partition goes on when the target keeps the record", "k.kept")
+    mirror.stop()
+
+
+def unknown_retention(proxy):
     for topic in "u.failing", "u.hidden":
         here.create(topic, 1, "retention.ms=-1")
         there.create(topic)
@@ -95,7 +120,6 @@ def unknown_retention():
     put("u.hidden", 0)
     there.run("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer", "--config", "allow.everyone.if.no.acl.found=true")
     there.run("acl", "add", "ANONYMOUS", "write", "topic:u.hidden")
-    proxy = Proxy()
     proxy.failing = b"u.failing"
     mirror = Forwarder("blind", "u.*", "--id", "blind", target=PROXY)
     mirror.has_all("a user that may not describe configs can forward", "u.hidden")
@@ -120,7 +144,9 @@ def denied():
 def main():
     losses(configs())
     timestamp_zero()
-    unknown_retention()
+    proxy = like_kafka()
+    old_records()
+    unknown_retention(proxy)
     denied()
 
 

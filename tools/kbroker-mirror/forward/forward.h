@@ -84,8 +84,6 @@ struct kb_forward_position {
  * @gone: it was deleted
  * @is_mirror: its records come from another broker, or a backup
  * @held: it has no retention time, or its retention.hold.groups names this mirror
- * @unlimited: it has no retention time, and keeps the records until they are forwarded
- * @to_kbroker: the target is a kbroker
  * @retention_ms: the age at which records that are not forwarded are removed; -1 if retention removes nothing by time
  * @retention_bytes: its retention.bytes; -1 if retention removes nothing by size
  * @configs: the configs that a mirror copies
@@ -114,8 +112,6 @@ struct kb_forward_topic {
 	bool gone;
 	bool is_mirror;
 	bool held;
-	bool unlimited;
-	bool to_kbroker;
 	int64_t retention_ms;
 	int64_t retention_bytes;
 	struct kb_config_list configs;
@@ -151,6 +147,8 @@ struct kb_forward_topic {
  * @leader_epoch: of the local partition
  * @start: its log start; -1 unknown
  * @end: its last stable offset; -1 unknown
+ * @caught_up_ms: the last wall-clock time at which nothing was left to send; 0 if there was none
+ * @caught_up_end: @end at that time
  * @lag_ms: age of the record at @sent; -1 unknown
  * @lag_bytes: bytes from @sent to the end; -1 unknown
  * @at_risk: number of unforwarded offsets that retention will remove soon
@@ -182,6 +180,8 @@ struct kb_forward_part {
 	int32_t leader_epoch;
 	int64_t start;
 	int64_t end;
+	int64_t caught_up_ms;
+	int64_t caught_up_end;
 	int64_t lag_ms;
 	int64_t lag_bytes;
 	int64_t at_risk;

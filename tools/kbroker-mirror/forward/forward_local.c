@@ -119,8 +119,7 @@ static void read_configs(struct kb_forward *fwd, struct kb_forward_topic *topic,
 	held = listed || (topic->retention_ms >= 0 && is_unset(configs));
 	fwd->pruned &= held || !topic->held;
 	topic->held = held;
-	topic->unlimited = held && is_unset(configs) && !max_ms && fwd->by_position;
-	if (topic->unlimited)
+	if (held && is_unset(configs) && !max_ms && fwd->by_position)
 		topic->retention_ms = -1;
 	else if (listed)
 		topic->retention_ms = kb_hold_retention_ms(topic->retention_ms, max_ms);
@@ -272,6 +271,10 @@ static void look_at_topic(struct kb_forward *fwd, struct kb_forward_topic *topic
 		part->unopened = err;
 		part->lag_bytes = -1;
 		part->lag_ms = !err && part->sent.offset >= part->end ? 0 : -1;
+		if (!part->lag_ms && part->end >= 0) {
+			part->caught_up_ms = kb_now_ms();
+			part->caught_up_end = part->end;
+		}
 		behind |= !err && part->sent.offset < part->end;
 		/* The record that stopped it is gone. */
 		if (part->start > part->sent.offset)

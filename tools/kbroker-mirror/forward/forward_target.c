@@ -224,7 +224,7 @@ static bool is_refusal(rd_kafka_resp_err_t err)
 	       err == RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION || err == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE;
 }
 
-/* Returns why the topic must wait, to be freed; or NULL. With LogAppendTime, retention counts from the arrival. */
+/* Returns why the topic must wait, to be freed; or NULL. */
 static char *ask_retention(struct kb_session *session, struct kb_forward_topic *topic)
 {
 	struct kb_config_list configs;
@@ -240,9 +240,9 @@ static char *ask_retention(struct kb_session *session, struct kb_forward_topic *
 
 		topic->target_retention_ms = kb_configs_retention_ms(&configs);
 		topic->target_stamps = !strcmp(type, "LogAppendTime");
-		topic->to_kbroker = kb_config_list_find(&configs, "flush.policy");
 	}
-	if (topic->target_stamps)
+	/* Retention counts from the arrival with LogAppendTime, and in a kbroker. */
+	if (topic->target_stamps || kb_config_list_find(&configs, "flush.policy"))
 		topic->target_retention_ms = -1;
 	kb_config_list_free(&configs);
 	if (topic->has_answer)
@@ -332,18 +332,34 @@ bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topi
 	return true;
 }
 
+/*
+ * Could the record at @offset, whose timestamp is @age_ms old, have expired here, and only wait for
+ * the rest of its segment? After a long outage each segment begins with such records, so a
+ * partition that stopped for them would never catch up.
+ */
+static bool may_have_expired(const struct kb_forward_part *part, int64_t offset, int64_t age_ms)
+{
+	const struct kb_forward_topic *topic = part->topic;
+
+	if (topic->retention_ms < 0 || age_ms <= topic->retention_ms)
+		return false;
+	if (offset >= part->caught_up_end &&
+	    kb_now_ms() - part->caught_up_ms <= topic->retention_ms)
+		return false;
+	return age_ms - topic->retention_ms <=
+	       kb_configs_number(&topic->configs, "segment.ms", WEEK_MS);
+}
+
 /** kb_target_would_remove() - stop before a record that has expired by the target's retention, but not by the local */
 bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_message *record)
 {
 	struct kb_forward_topic *topic = part->topic;
-	/* Unlike Kafka, a kbroker counts from the arrival, so it keeps what was held for long. */
-	int64_t local_ms = topic->unlimited && topic->to_kbroker ? WEEK_MS : topic->retention_ms;
 	int64_t age_ms;
 
 	if (topic->target_retention_ms < 0 || record->timestamp <= 0)
 		return false;
 	age_ms = kb_now_ms() - record->timestamp;
-	if (age_ms <= topic->target_retention_ms || (local_ms >= 0 && age_ms > local_ms))
+	if (age_ms <= topic->target_retention_ms || may_have_expired(part, record->offset, age_ms))
 		return false;
 	kb_forward_stop(part, RETRY_MS, "the target would remove the record at offset %" PRId64
 			" immediately, because it is older than retention.ms of the target's topic; "
