@@ -272,6 +272,8 @@ def isolated(name):
 
     old, letters_to = {"payload": "old", "ts": 5}, f"--dead-letters {name}.dead"
     produce(name, old, old)
+    ends("it cannot keep letters from expiring", transform(letters_to), 1, "seven days")
+    kbroker("topic", "alter", f"{name}.dead", "--config", "retention.ms=-1")
     ends("it stops if the broker refuses all output", transform(letters_to), 1, "isolated/0/0")
     equal("without a dead letter", values("isolated.dead"), [])
     produce(name, {"payload": "a"}, old, {"payload": "b"})

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Dead letters; see dead.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "codec/dead_letter.h"
 #include "kernel/objects.h"
 #include "transform/dead.h"
 
 #define FAILURE	"cannot make topic %s keep its dead letters"
+#define DEFAULT_MS	(7 * 24 * 3600 * 1000)
 
 /** struct limits - whether a topic sets retention.ms (@chosen), and which limits it inherits */
 struct limits {
@@ -43,6 +47,27 @@ static void put_unlimited(struct nl_msg *msg, const char *name)
 	nla_nest_end(msg, nest);
 }
 
+/* A container can have the devices without the broker's network namespace. */
+static int check_device(const char *topic)
+{
+	struct kbroker_retention retention = { .ms = -1 };
+	struct kb_topic_dev dev;
+	int fd, ret = kb_topic_dev_find(topic, &dev);
+
+	if (ret)
+		return ret;
+	ret = kb_partition_open(&dev, 0, O_WRONLY | O_NONBLOCK, &fd);
+	if (!ret) {
+		ioctl(fd, KBROKER_IOC_GET_RETENTION, &retention);
+		close(fd);
+	}
+	kb_topic_dev_release(&dev);
+	if (retention.ms != DEFAULT_MS)
+		return ret;
+	return kb_fail(EPERM, "set retention.ms=-1 on it, with 'kbroker topic alter'",
+		       FAILURE ": they would expire after the default of seven days", topic);
+}
+
 static int lift_limits(struct kb_nl *nl, const char *topic)
 {
 	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_CONFIG_GET, NLM_F_DUMP);
@@ -54,7 +79,7 @@ static int lift_limits(struct kb_nl *nl, const char *topic)
 	kb_put_text(msg, KBROKER_A_CONFIG_ENTRY_TOPIC, topic);
 	err = kb_nl_call(nl, msg, take_limit, &limits);
 	if (err)
-		return kb_nl_refused(nl, err, NULL, FAILURE, topic);
+		return check_device(topic);
 	if (limits.chosen || (!limits.time && !limits.size))
 		return KB_OK;
 	msg = kb_request(nl, KBROKER_CMD_TOPIC_SET, 0);
@@ -74,11 +99,8 @@ int kb_dead_keep(const char *topic)
 	struct kb_nl nl;
 	int ret;
 
-	/* A container can have the devices without the broker's network namespace. */
-	if (kb_nl_connect(&nl)) {
-		kb_warn("cannot check that dead-letter topic %s has retention.ms=-1", topic);
-		return KB_OK;
-	}
+	if (kb_nl_connect(&nl))
+		return check_device(topic);
 	ret = lift_limits(&nl, topic);
 	kb_nl_close(&nl);
 	return ret;
