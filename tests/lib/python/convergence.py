@@ -122,8 +122,12 @@ def _replicas(members, were_in_sync):
                        for each in member.dump("PARTITION")} for member in members}
     for leader in members:
         topics = {each.text("NAME"): each for each in leader.dump("TOPIC")}
+        roles = {(each.text("TOPIC"), each.number("PARTITION")): each.number("ROLE")
+                 for each in leader.dump("REPLICA")}
         for place, led in states[leader].items():
-            if led.number("LEADER") != leader.id:
+            # A broker that cannot create its log has no role, and keeps the last state it took.
+            if led.number("LEADER") != leader.id or \
+                    roles.get(place) != K["KBROKER_REPLICA_ROLE_LEADER"]:
                 continue
             ids = were_in_sync[leader.cluster.all("CLUSTER_ID")[0], place]
             ids.update(map(be, led.all("ISR")))
