@@ -133,6 +133,7 @@ def deleted(name):
 
 def retention(name):
     outputs(name)
+    kbroker("topic", "alter", name, "--config", "retention.ms=7d")
     put(name, b"a", b"b", b"c")
     kbroker("group", "reset-offsets", name, "--topic", name, "--to-offset", "1")
     kbroker("partition", "delete-records", name, "0", "--offset", "2")

@@ -115,7 +115,7 @@ def findings(kind, name):
 
 
 def finds(what, kind, name, level, group):
-    comes_true(lambda: findings(kind, name))
+    wait_for(lambda: findings(kind, name))
     equal(what, [(found, f"roup {group} " in text, command)
                  for found, text, command in findings(kind, name)],
           [(level, True, f"kbroker group describe {group}")])

@@ -8,7 +8,7 @@ from cluster_nodes import Node, leader_of, run, whole
 from device_lib import commit as commit_device, fails, join_group
 from hold_lib import DAY, OFTEN, SHORT, age, free_space, hold_of, options, reaches, starts
 from queue_lib import ACCEPT, EXPLICIT, Worker, put
-from tap import equal
+from tap import equal, say
 from waits import comes_true, wait_for
 
 Node.configs = "offsets.topic.num.partitions=1", OFTEN
@@ -29,8 +29,8 @@ def main(nodes):
     whole([coordinator], OFFSETS)
 
     def state_is(what, state, group):
-        comes_true(lambda: hold_of("t", leader.run)[:2] == (state, group))
-        equal(what, hold_of("t", leader.run)[:2], (state, group))
+        say(comes_true(lambda: hold_of("t", leader.run)[:2] == (state, group)), what,
+            repr(hold_of("t", leader.run)))
 
     def accept(count):
         with Worker("t", "jobs", count, EXPLICIT, dev=dev) as worker:

@@ -45,7 +45,7 @@ def configs(name):
     equal("Kafka's clients add to the list and subtract from it",
           [(client.alter(resource, how, GROUPS, value), client.config(resource, GROUPS)[0])
            for how, value in ((APPEND, "none"), (APPEND, "b, c"), (SUBTRACT, "b"))], [(0, "none"), (0, "none,b,c"), (0, "none,c")])
-    text = alter(name, f"{GROUPS}= a b , c\r", f"{MAX}=1d")
+    text = alter(name, f"{GROUPS}= a b , c\r", f"{MAX}=1d", "retention.ms=7d")
     say("group 'a b' has no position" in text and "has no effect" in text, "the command points out an unknown group and a short maximum", text)
     equal("and the topic has tidy values", [client.config(resource, each)[0] for each in (GROUPS, MAX)], ["a b,c", str(24 * HOUR)])
     refused("a name must not be empty", "one comma", alter, name, f"{GROUPS}=a,,b")

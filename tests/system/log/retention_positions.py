@@ -45,8 +45,7 @@ def settled(name):
 
 
 def state_is(what, name, state, group):
-    comes_true(lambda: hold_of(name)[:2] == (state, group))
-    equal(what, hold_of(name)[:2], (state, group))
+    say(comes_true(lambda: hold_of(name)[:2] == (state, group)), what, repr(hold_of(name)))
 
 
 def an_hour_passes(each_minute=lambda: None):
