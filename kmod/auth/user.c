@@ -15,7 +15,6 @@
 #include "auth/user.h"
 #include "base/base64.h"
 #include "base/digest.h"
-#include "base/limits.h"
 #include "base/tree.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"

@@ -3,7 +3,6 @@
 #include <linux/completion.h>
 #include <linux/ioprio.h>
 #include <linux/sched.h>
-#include <linux/workqueue.h>
 
 #include "base/offload.h"
 #include "kbr_cgroup.h"

@@ -12,7 +12,6 @@
 #include <linux/suspend.h>
 #include <linux/uuid.h>
 
-#include "base/clock.h"
 #include "base/spare.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"

@@ -19,7 +19,6 @@
 #include <linux/random.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
-#include <linux/types.h>
 #include <linux/xarray.h>
 
 #include "base/user_limit.h"

@@ -7,7 +7,6 @@
 #include <linux/cred.h>
 #include <linux/pid.h>
 #include <linux/pid_namespace.h>
-#include <linux/sched.h>
 #include <linux/spinlock.h>
 
 #include "broker/handle.h"

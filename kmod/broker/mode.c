@@ -4,7 +4,6 @@
  * through a cache of the connection's permissions.
  */
 #include <linux/capability.h>
-#include <linux/cred.h>
 #include <linux/user_namespace.h>
 
 #include "broker/mode.h"

@@ -6,7 +6,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "broker/partition.h"
 #include "broker/partition_lag.h"
 
 /* With @skip, the lag begins at the next readable record. Its age is always that record's. */

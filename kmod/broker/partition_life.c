@@ -12,7 +12,6 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
-#include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "broker/replica_resign.h"

@@ -11,7 +11,6 @@
 
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
-#include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"

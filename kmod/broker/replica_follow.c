@@ -34,7 +34,6 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/disk_reserve.h"
 #include "broker/partition_write.h"
-#include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/trash.h"

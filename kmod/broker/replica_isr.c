@@ -32,7 +32,6 @@
 
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
-#include "broker/replica.h"
 #include "broker/replica_isr.h"
 #include "broker/replica_proof.h"
 #include "broker/replica_resign.h"

@@ -8,13 +8,10 @@
  * which keeps the topic and the partition alive.
  */
 #include <linux/slab.h>
-#include <linux/wait.h>
-#include <linux/workqueue.h>
 
 #include "chardev/async.h"
 #include "chardev/open.h"
 #include "chardev/pause.h"
-#include "chardev/writer.h"
 
 static struct workqueue_struct *kbr_async_wq;
 

@@ -10,7 +10,6 @@
 #include "chardev/member.h"
 #include "chardev/open.h"
 #include "chardev/reader.h"
-#include "chardev/writer.h"
 #include "devgroups/devgroup_progress.h"
 
 /* The most bytes that one read loads from the log when aborted batches must be filtered out */

@@ -16,7 +16,6 @@
 #include "chardev/ioctl.h"
 #include "chardev/lines.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/reader.h"
 #include "chardev/record.h"

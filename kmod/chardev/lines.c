@@ -13,7 +13,6 @@
 #include "chardev/lines.h"
 #include "chardev/open.h"
 #include "chardev/reader.h"
-#include "chardev/writer.h"
 #include "codec/varint.h"
 
 /* A write up to this size may be copied straight into the batch, bytes */

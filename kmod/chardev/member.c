@@ -11,7 +11,6 @@
 
 #include "auth/access.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/reader.h"
 #include "devgroups/devgroup_local.h"

@@ -10,7 +10,6 @@
 #include "broker/partition_read.h"
 #include "broker/pause.h"
 #include "broker/replica.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 
 static bool kbr_writers_wait = true;

@@ -12,7 +12,6 @@
 #include "broker/mode.h"
 #include "broker/cluster.h"
 #include "chardev/ioctl.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/queue.h"
 #include "chardev/queue_worker.h"

@@ -3,7 +3,6 @@
 #include <linux/slab.h>
 
 #include "auth/access.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/queue_worker.h"
 

@@ -8,7 +8,6 @@
 #include <linux/math64.h>
 #include <linux/sched/signal.h>
 
-#include "chardev/open.h"
 #include "chardev/quota.h"
 #include "kbr_workqueue.h"
 

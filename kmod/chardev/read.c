@@ -6,7 +6,6 @@
 #include "chardev/batch.h"
 #include "chardev/lines.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/quota.h"
 #include "chardev/read.h"

@@ -16,7 +16,6 @@
 #include "broker/partition_read.h"
 #include "broker/replica.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/reader.h"
 #include "storage/txn_skip.h"

@@ -11,7 +11,6 @@
 #include "chardev/open.h"
 #include "chardev/reader.h"
 #include "chardev/record.h"
-#include "chardev/writer.h"
 #include "codec/murmur2.h"
 #include "codec/varint.h"
 

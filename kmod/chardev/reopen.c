@@ -33,7 +33,6 @@
 #include "broker/cluster.h"
 #include "broker/replica_defer.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/queue_worker.h"
 #include "chardev/reader.h"

@@ -14,7 +14,6 @@
 
 #include "broker/partition_write.h"
 #include "chardev/batch.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/quota.h"
 #include "chardev/round.h"

@@ -2,7 +2,6 @@
 /* lseek(2) on a device: P3 to P5a and A4 of the ABI. */
 #include "broker/replica.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/reader.h"
 #include "chardev/seek.h"

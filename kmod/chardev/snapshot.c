@@ -3,7 +3,6 @@
 #include <linux/slab.h>
 
 #include "broker/replica.h"
-#include "chardev/open.h"
 #include "chardev/reader.h"
 #include "chardev/snapshot.h"
 

@@ -15,7 +15,6 @@
 #include <linux/wait_bit.h>
 
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/pause.h"
 #include "chardev/quota.h"
 #include "chardev/read.h"

@@ -13,7 +13,6 @@
 
 #include "chardev/lines.h"
 #include "chardev/member.h"
-#include "chardev/open.h"
 #include "chardev/txn.h"
 #include "devtxns/devtxn_read.h"
 

@@ -13,7 +13,6 @@
 #include "chardev/batch.h"
 #include "chardev/lines.h"
 #include "chardev/open.h"
-#include "chardev/pause.h"
 #include "chardev/quota.h"
 #include "chardev/record.h"
 #include "chardev/write.h"

@@ -10,10 +10,8 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "broker/partition_write.h"
 #include "broker/replica.h"
 #include "broker/replica_proof.h"
-#include "chardev/open.h"
 #include "chardev/writer.h"
 #include "devtxns/devtxn_write.h"
 #include "remote/forward_keep.h"

@@ -4,7 +4,6 @@
 
 #include "broker/cluster.h"
 #include "broker/replica.h"
-#include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_mixed.h"
 #include "devgroups/devgroup_offsets.h"

@@ -11,7 +11,6 @@
 #include "base/user_limit.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
-#include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_outbox.h"

@@ -22,7 +22,6 @@
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_consumer_log.h"
-#include "groups/group_internal.h"
 #include "groups/group_lead.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"

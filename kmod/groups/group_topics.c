@@ -12,7 +12,6 @@
 
 #include "broker/mode.h"
 #include "codec/regex.h"
-#include "groups/group_consumer.h"
 #include "groups/group_devices.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"

@@ -18,7 +18,6 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
-#include "broker/topic.h"
 #include "broker/trash.h"
 #include "codec/record.h"
 #include "control/config_set.h"

@@ -9,7 +9,6 @@
 
 #include "auth/acl.h"
 #include "auth/user.h"
-#include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
@@ -23,7 +22,6 @@
 #include "control/op.h"
 #include "groups/group.h"
 #include "metadata/broker_dir.h"
-#include "metadata/metadata.h"
 #include "metadata/producer_id.h"
 #include "ops/broker_start.h"
 #include "ops/broker_stop.h"

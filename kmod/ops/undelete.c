@@ -9,7 +9,6 @@
 #include "broker/controller_request.h"
 #include "broker/disk_reserve.h"
 #include "broker/partition.h"
-#include "broker/topic.h"
 #include "broker/trash_record.h"
 #include "control/op.h"
 #include "groups/group_expiry.h"

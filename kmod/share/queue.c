@@ -4,7 +4,6 @@
 #include <linux/slab.h>
 
 #include "broker/cluster.h"
-#include "broker/replica.h"
 #include "kbr_timer.h"
 #include "share/queue.h"
 

@@ -29,7 +29,6 @@
 #include <linux/cred.h>
 #include <linux/fadvise.h>
 #include <linux/file.h>
-#include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/highmem.h>
 #include <linux/highuid.h>

@@ -7,7 +7,6 @@
 #include <linux/mm.h>
 #include <linux/overflow.h>
 #include <linux/sort.h>
-#include <linux/string.h>
 
 #include "codec/proto/proto.h"
 #include "txn/txn_set.h"

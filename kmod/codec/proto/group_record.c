@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /* Keys and values of __consumer_offsets; see group_record.h. */
 #include <linux/errno.h>
-#include <linux/types.h>
 
 #include "codec/proto/group_record.h"
 

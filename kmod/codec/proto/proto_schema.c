@@ -10,7 +10,6 @@
 #include <linux/kernel.h>
 #include <linux/types.h>
 
-#include "codec/proto/proto.h"
 #include "codec/proto/proto_schema.h"
 
 /* Produce 3-13 */
