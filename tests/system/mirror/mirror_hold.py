@@ -62,6 +62,13 @@ def by_default():
     mirror = Forwarder("all", "first")
     mirror.soon("a topic that is left out loses its position", lambda: positions(group) == [2])
     mirror.stop()
+    kbroker("group", "delete", group)
+    link(False)
+    mirror = Forwarder("all", "first")
+    mirror.soon("one that cannot verify its position holds from the log start",
+                lambda: positions(group) == [2])
+    mirror.stop()
+    link(True)
     kbroker("mirror", "delete", "all")
     equal("a deleted mirror leaves no group", positions(group), None)
 

@@ -61,6 +61,10 @@ static void add_part(struct kb_forward *fwd, struct commit *commit, struct kb_fo
 	if (offset >= 0 && ((part->resumed && part->verified) || part->done.last < 0 || offset < part->released)) {
 		commit->urgent |= part->released < 0 || offset < part->released;
 		part->released = offset;
+	} else if (part->released < 0 && part->start >= 0) {
+		/* Until then the group must hold all records, because it may have no offset yet. */
+		commit->urgent = true;
+		part->released = part->start;
 	}
 	if (part->released < 0)
 		return;
