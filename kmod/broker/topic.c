@@ -61,8 +61,11 @@ int kbr_topic_configure(struct kbr_topic_config *config, const char *name,
 		config->log.compact = true;
 	/* Dead letters expire only if their own topic says so. */
 	if ((config->dead_source || str_has_prefix(name, KBR_DEAD_PREFIX)) &&
-	    !kbr_config_set_get(set, "retention.ms"))
+	    !kbr_config_set_get(set, "retention.ms")) {
 		config->log.retention_ms = -1;
+		if (!kbr_config_set_get(set, "retention.bytes"))
+			config->log.retention_bytes = -1;
+	}
 	return err;
 }
 

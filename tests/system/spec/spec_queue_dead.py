@@ -190,18 +190,26 @@ def adopted(q):
     def config(name, key):
         return str(configs_of(name).get(key))
 
+    def size(name):
+        described, = json.loads(kbroker("topic", "describe", name, "--configs", "--json"))
+        return next(each["value"] for each in described["all_configs"]
+                    if each["name"] == "retention.bytes")
+
     def kept(name):
         with open(f"{DEV}/{name}/0", "rb", buffering=0) as device:
             return struct.unpack_from("=q", fcntl.ioctl(device, GET_RETENTION, bytes(16)))[0]
 
     dead = f"dlq.{q}.{q}"
-    kbroker("broker", "alter", "--config", "log.retention.ms=3600000")
+    kbroker("broker", "alter", "--config", "log.retention.ms=3600000",
+            "--config", "log.retention.bytes=5000000")
     kbroker("topic", "alter", q, "--mode", "0600")
     kbroker("topic", "create", dead, "--mode", "0666")
     topic("plain")
     topic("brief", 1, "retention.ms=60000")
     equal("J10c a topic whose name begins with dlq. ignores the broker's retention",
           (kept(dead), kept("plain")), (-1, 3600000))
+    equal("J10c also its limit of size", (size(dead), size("plain")), ("-1", "5000000"))
+    kbroker("broker", "alter", "--delete-config", "log.retention.bytes")
     put(q, b"job")
     for name in "plain", "brief":
         configure(name, DEAD + f"topic.name={name}")
