@@ -694,8 +694,9 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * The time to retain the committed offsets of a consumer group after its last member has
 	 * left. While the group has members, an offset expires this long after its last commit, but
 	 * only if no member subscribes to its topic. Unless this config is set, an offset also
-	 * stays until its record is deleted, or offsets fill half of ``group.memory.max.bytes``,
-	 * which removes the oldest first. The offsets of a group with open devices do
+	 * stays until its record is deleted and twice ``retention.hold.max.ms`` has passed, or
+	 * until offsets fill half of ``group.memory.max.bytes``, which removes the oldest first.
+	 * The offsets of a group with open devices do
 	 * not expire, nor do those in which ``kbroker group redrive`` stores its progress. A share
 	 * group expires after this time without members, but only if it has no start offset in any
 	 * partition.

@@ -196,18 +196,23 @@ bool kbr_group_is_listed(const struct kbr_group *group, const struct kbr_topic *
 				    group->name.at, group->name.len);
 }
 
-/* Does @entry, whose time has passed, stay because @part may still have its record? */
+/* Does @entry, whose time has passed, stay because @topic may still have its record? */
 static bool kbr_group_entry_lasts(struct kbr_group *group, const struct kbr_group_entry *entry,
-				  struct kbr_partition *part)
+				  struct kbr_topic *topic, s64 now_ms)
 {
+	struct kbr_partition *part = kbr_topic_partition(topic, entry->partition);
+	s64 hold_ms = READ_ONCE(topic->config.log.hold_ms);
 	s64 since = kbr_group_entry_idle_ms(group, entry);
 	struct kbr_groups *groups = group->groups;
 
 	if (entry->writer && str_has_prefix(group->name.at, KBR_HOLD_MIRROR))
 		return true;
-	if (entry->expire_ms >= 0 || READ_ONCE(groups->broker->config.offsets_retention_set) ||
-	    entry->overtaken || (part && kbr_partition_serves(part) &&
-				 entry->offset < kbr_log_floor(&part->log)))
+	if (entry->expire_ms >= 0 || READ_ONCE(groups->broker->config.offsets_retention_set))
+		return false;
+	/* An overtaken offset holds the later records, and tells its group of the loss. */
+	if ((entry->overtaken ||
+	     (part && kbr_partition_serves(part) && entry->offset < kbr_log_floor(&part->log))) &&
+	    hold_ms >= 0 && div_s64(now_ms - since, 2) >= hold_ms)
 		return false;
 	if (since < groups->evict_ms) {
 		pr_warn_ratelimited("%s: removing idle offsets of group %*pE: %s\n",
@@ -220,7 +225,8 @@ static bool kbr_group_entry_lasts(struct kbr_group *group, const struct kbr_grou
 }
 
 /* Is @entry still needed? Without it, the group could skip the records that are kept for it. */
-static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_group_entry *entry)
+static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_group_entry *entry,
+				  s64 now_ms)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(group->groups->broker, entry->topic->text);
 	bool holds;
@@ -230,9 +236,7 @@ static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_grou
 	down_read(&topic->broker->topics_sem);
 	holds = kbr_group_is_listed(group, topic);
 	up_read(&topic->broker->topics_sem);
-	if (!holds)
-		holds = kbr_group_entry_lasts(group, entry,
-					      kbr_topic_partition(topic, entry->partition));
+	holds = holds || kbr_group_entry_lasts(group, entry, topic, now_ms);
 	kbr_topic_put(topic);
 	return holds;
 }
@@ -243,7 +247,7 @@ static bool kbr_group_entry_expired(struct kbr_group *group, const struct kbr_gr
 	if (entry->expire_ms >= 0 && kbr_group_entry_is_kept(entry))
 		return now_ms >= entry->expire_ms;
 	return !entry->topic->read && kbr_group_entry_due(group, entry, now_ms) &&
-	       !kbr_group_entry_holds(group, entry);
+	       !kbr_group_entry_holds(group, entry, now_ms);
 }
 
 static void kbr_group_set_read(void *ctx, const struct kbr_str *topic)

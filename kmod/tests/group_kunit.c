@@ -250,9 +250,10 @@ static void kbr_group_lasting_test(struct kunit *test)
 	kbr_topic_put(topic);
 	for (i = 0; i < 2; i++)
 		KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "t", i, 0), 0);
-	kbr_group_check_after(gt, 6);
+	/* An overtaken offset stays for a while, so that its group learns of the loss. */
+	kbr_group_check_after(gt, 59);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 0LL);
-	kbr_group_check_after(gt, 100);
+	kbr_group_check_after(gt, 47);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), -1LL);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), 0LL);
 
