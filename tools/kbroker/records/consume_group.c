@@ -221,7 +221,7 @@ static enum step read_failed(struct group_consume *g, int err)
 		kb_topic_ended(&g->dev);
 		return STEP_FAILED;
 	case EPIPE:
-		kb_warn_hint("increase retention.ms or retention.bytes, or add members to the group",
+		kb_warn_hint("keep the group running, free the disk, or raise a set retention",
 			     "topic %s: retention removed records before they were read",
 			     g->dev.topic);
 		g->missed = true;

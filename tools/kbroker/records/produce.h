@@ -30,6 +30,7 @@ struct range {
  * @due: the time in @digits
  * @life_ms: how long the topic keeps a job; -1 for ever, or if that is not known
  * @held: the topic's retention waits for some groups
+ * @lacks_queue: the topic would keep the jobs if it had a queue
  * @restamped: the topic replaces the timestamps of records
  * @warned: the command has warned of a header with a wrong time
  */
@@ -39,6 +40,7 @@ struct schedule {
 	int64_t due;
 	int64_t life_ms;
 	bool held;
+	bool lacks_queue;
 	bool restamped;
 	bool warned;
 };

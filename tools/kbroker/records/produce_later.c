@@ -96,7 +96,8 @@ static int refuse_beyond(const struct produce *p, int64_t timestamp)
 				 p->dev.topic, config);
 	char due[40], end[40], life[24];
 
-	kb_fail(ERANGE, hint, "the job would be due at %s, but topic %s keeps it only for %s, until %s",
+	kb_fail(ERANGE, s->lacks_queue ? "start a worker first: a queue holds its jobs" : hint,
+		"the job would be due at %s, but topic %s keeps it only for %s, until %s",
 		kb_human_time(s->due, due), p->dev.topic, kb_human_span(s->life_ms, life),
 		kb_human_time(timestamp + s->life_ms, end));
 	free(hint);
@@ -170,8 +171,9 @@ static void load_life(struct produce *p, struct kb_nl *nl)
 	s->held = retention.groups;
 	s->life_ms = s->held ? retention.held_ms : retention.ms;
 	/* A queue holds its jobs. The list of groups can be long, so it is read only if needed. */
-	if (retention.by_position && !(s->held && retention.bounded) &&
-	    s->due - kb_now_ms() > retention.ms / 2 && kb_topic_has_queue(nl, p->dev.topic))
+	s->lacks_queue = retention.by_position && !(s->held && retention.bounded);
+	if (s->lacks_queue && s->due - kb_now_ms() > retention.ms / 2 &&
+	    kb_topic_has_queue(nl, p->dev.topic))
 		s->life_ms = -1;
 	s->restamped = type && !strcmp(type, "LogAppendTime");
 	free(retention.groups);
