@@ -210,7 +210,7 @@ def replaced():
           [(tier["topic"], tier["state"]) for tier in as_json("tier", "list")["tiers"]],
           [("other", "unused"), ("t", "unused")])
     ends_with("delete needs a confirmation", 1, ("tier", "delete", "other"), "--yes")
-    kbroker("tier", "delete", os.path.basename(other), "--yes")
+    kbroker("tier", "delete", "--yes", "--", os.path.basename(other))
     equal("with it, only that tier goes", (os.path.exists(other), first_stored("t")), (False, 0))
 
 
