@@ -103,7 +103,9 @@ def jobs_for_later():
             "--config", "retention.hold.max.ms=14400000")
     equal("I5: a hold allows more", (send(3), send(5)), (0, -errno.ETIME))
     kbroker("topic", "alter", "later", "--config", "retention.ms=-1")
-    equal("I5: no limit", (send(9999), lib.kbroker_producer_close(producer)), (0, 0))
+    equal("I5: no limit but that of all delays, 366 days",
+          (send(365 * 24), send(367 * 24), lib.kbroker_producer_close(producer)),
+          (0, -errno.ETIME, 0))
 
 
 def stopped():
