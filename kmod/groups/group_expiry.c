@@ -209,7 +209,7 @@ static bool kbr_group_entry_lasts(struct kbr_group *group, const struct kbr_grou
 		return true;
 	if (entry->expire_ms >= 0 || READ_ONCE(groups->broker->config.offsets_retention_set))
 		return false;
-	/* An overtaken offset holds the later records, and tells its group of the loss. */
+	/* An overtaken offset holds the later records, and makes the next read fail. */
 	if ((entry->overtaken ||
 	     (part && kbr_partition_serves(part) && entry->offset < kbr_log_floor(&part->log))) &&
 	    hold_ms >= 0 && div_s64(now_ms - since, 2) >= hold_ms)

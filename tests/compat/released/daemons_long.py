@@ -32,7 +32,7 @@ def replace_daemon(node, nodes, producers):
     say(comes_true(lambda: all(other.alive() == {1, 2, 3} for other in nodes)),
         f"node {node.id} has the current daemon: all are alive")
     say(all(cluster_nodes.whole(nodes, "t", partition) for partition in range(PARTITIONS)), "all replicas are in sync")
-    say(all(producer.writes() for producer in producers), "all producers go on")
+    say(all(producer.writes() for producer in producers), "all producers continue")
     name = f"after-{node.id}"
     for other in nodes:
         other.run("topic", "create", f"{name}-at-{other.id}", "--partitions", "1")
@@ -51,7 +51,7 @@ def main(nodes):
     equal("the cluster keeps its level", level(nodes[0]), lowest_level())
     cluster_nodes.upgrade(nodes)
     equal("until it is raised", level(nodes[0]), highest_level())
-    say(all(producer.writes() for producer in producers), "all producers go on")
+    say(all(producer.writes() for producer in producers), "all producers continue")
     say(all([producer.stop() for producer in producers]), "all producers end")
     for node in nodes:
         say(all(cluster_nodes.check_readback(node, producer) for producer in producers), f"node {node.id} has all that was acknowledged")

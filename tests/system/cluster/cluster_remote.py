@@ -204,7 +204,7 @@ def overtaken(one, count):
     fails("a reader of records that was overtaken hears it", errno.EPIPE, os.read, slow, 1000)
     equal("once, and goes on at the start", parse_record(os.read(slow, 1000))["offset"], 100)
     fails("so does one of lines", errno.EPIPE, os.read, lines, 4)
-    equal("which goes on there too", os.read(lines, 4), b"100\n")
+    equal("which continues there too", os.read(lines, 4), b"100\n")
     equal("a fresh one begins there", parse_record(os.read(open_(FAR, os.O_RDONLY, RECORD), 1000))["offset"], 100)
     equal("before the start is the start", os.lseek(slow, 3, os.SEEK_SET), 100)
     equal("which positions tell", position(slow)["log_start"], 100)

@@ -80,7 +80,7 @@ def timestamp_zero():
     equal("with the whole name of its header", *(
         records_of(f"{side.dev}/z.zero/0")[0]["headers"] for side in (there, here)))
     there.run("topic", "alter", "z.zero", "--config", "message.timestamp.type=LogAppendTime")
-    mirror.soon("it goes on when the target sets all timestamps",
+    mirror.soon("it resumes when the target sets all timestamps",
                 lambda: values("z.zero") == [b"first", b"zero"])
     mirror.stop()
 
@@ -108,7 +108,7 @@ def old_records():
     put("k.outage", 8)
     stops(mirror, "so it knows that the next one is new", "k.outage", "offset 1 immediately")
     there.run("topic", "alter", "k.kept", "--config", "retention.ms=-1")
-    mirror.has_all("a partition goes on when the target keeps the record", "k.kept")
+    mirror.has_all("a partition resumes when the target keeps the record", "k.kept")
     mirror.stop()
 
 

@@ -955,9 +955,9 @@ def overtaken():
     equal("P11 a line that was read in part is finished first", os.read(opens[LINES], 1), b"\n")
     for f, name in ((LINES, "lines"), (RECORD, "record"), (BATCH, "batch")):
         fails(f"P9 one read() is EPIPE first: {name}", errno.EPIPE, os.read, opens[f], 999)
-    equal("P9 goes on at the log start: lines", os.read(opens[LINES], 2), b"6\n")
-    equal("P9 goes on at the log start: record", parse_record(os.read(opens[RECORD], 999))["value"], b"6")
-    equal("P9 goes on at the log start: batch", parse_batches(os.read(opens[BATCH], size))[0][0], 6)
+    equal("P9 resumes at the log start: lines", os.read(opens[LINES], 2), b"6\n")
+    equal("P9 resumes at the log start: record", parse_record(os.read(opens[RECORD], 999))["value"], b"6")
+    equal("P9 resumes at the log start: batch", parse_batches(os.read(opens[BATCH], size))[0][0], 6)
     equal("P9 the records missed are counted in the \"lost\" of KBROKER_IOC_GET_INFO", [info(opens[f])["lost"] for f in (LINES, RECORD, BATCH)], [5, 5, 5])
     describe = json.loads(kbroker("partition", "describe", "o", "--json"))
     equal("P9 and \"kbroker partition describe\" shows them", find(describe, "lost").count(5), 3)

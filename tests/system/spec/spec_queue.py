@@ -171,7 +171,7 @@ def unanswered(q):
         equal("J6 a read before the answer fails, and poll() leads to it",
               (outcome(os.read, worker.fd, 999), worker.events()), ("ENOBUFS", select.POLLIN))
         equal("J6 the worker keeps its job", outcome(worker.ack, ACCEPT, job), 0)
-        equal("J6 and goes on after the answer", brief(worker.take()), (b"1", 1))
+        equal("J6 and resumes after the answer", brief(worker.take()), (b"1", 1))
         worker.sync()
     kbroker("topic", "alter", q, "--partitions", "2")
     put(q, *numbered(3), partition=1)
