@@ -83,7 +83,7 @@ static bool has_crc_instructions(void)
 static char **command_line(const struct ks_boot *boot, const struct ks_forwards *served)
 {
 	static const char *const fixed[] = {
-		"kbroker-kernel", "nofiles", "seccomp=on", "lazyipi", "con=null", "con0=fd:0,fd:1",
+		"kbroker-kernel", "nofiles", "seccomp=on", "con=null", "con0=fd:0,fd:1",
 		"root=/dev/ubda", "hostsock.node_program=kbrokerd",
 		/* This shortens the boot. */
 		"lpj=5000000",
