@@ -72,7 +72,7 @@ expand()
 		[ "$(kb_host_arch)" = arm64 ] || echo cross-arm64
 		;;
 	selftest) echo "build-$kernel tools vm-$kernel python selftests" ;;
-	bench) echo tools python kafka-peer ;;
+	bench) echo tools python kafka-peer kcat ;;
 	bench-module) echo "$(expand demo) python source-7.3 kafka-peer mirrormaker interop nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml python bench-counts" ;;
 	kubernetes) echo python helm s3 kubernetes ;;
@@ -439,7 +439,7 @@ fetch()
 	helm) fetch_conda helm kubernetes-helm ;;
 	kubernetes) fetch_kubernetes ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
-	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
+	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/timed/java/pom.xml" ;;
 	fault-clients) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/faults/clients/pom.xml" ;;
 	librdkafka) build_librdkafka ;;
 	esac

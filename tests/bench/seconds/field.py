@@ -6,9 +6,9 @@ import functools
 import os
 from collections.abc import Iterator
 
-from java_client import JavaClient
 from rows import RUN_BYTES, Row, Stage, disk_floor
 from timed.clients import RATE, VALUE_BYTES, run_light
+from timed.java_client import JavaClient
 from timed.results import Figures
 from timed.rounds import Contender
 from timed.servers import CERTIFICATE, JARS, Kafka, Server
@@ -16,6 +16,10 @@ from timed.topics import topic
 from timed.usage import settle, touch_free_memory
 
 REPLICAS_RATE = 5000
+JAVA_PRODUCERS = 4
+# The kernel sizes the socket's buffer. The defaults include acks=all and idempotence.
+JAVA_CONFIGS = ("send.buffer.bytes=-1", "enable.metrics.push=false", "linger.ms=1",
+                f"batch.size={128 << 10}")
 # The consumer of the row "fetch" reads so much again and again.
 FETCH_BYTES = 128 << 20
 
@@ -92,11 +96,13 @@ def java_producers(stage: Stage) -> list[Contender]:
     def run(server: Server, seconds: float) -> Figures:
         with Keyed().used_topic(server) as name:
             prepare_cache(server, seconds)
-            return client.run(server, name, seconds)
+            return client.run("produce", server, name, seconds, RUN_BYTES // VALUE_BYTES,
+                              JAVA_PRODUCERS, VALUE_BYTES, *JAVA_CONFIGS)
 
     if not os.path.isdir(JARS):
         return []
-    client = JavaClient(stage)
+    client = JavaClient(stage.stack, "-XX:+UnlockDiagnosticVMOptions",
+                        f"-XX:CompilerDirectivesFile={os.path.dirname(__file__)}/compilers")
     return [Contender(each.name, functools.partial(run, each), each) for each in stage.brokers()]
 
 

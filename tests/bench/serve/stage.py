@@ -36,7 +36,7 @@ class Bench:
 
     def subject(self, name: str, server: Server, stack: contextlib.ExitStack) -> Subject:
         room = ROW_BYTES // (self.options.rounds + 1) // min(server.replicas, 2)
-        return Subject(name, server, stack, room, self.options.shrink)
+        return Subject(name, server, stack, room, self.options.shrink, self.options.warm_up / 4)
 
     def warm_up_kafka(self, kafka: Server) -> None:
         loads = CLUSTER_WARM_UP if isinstance(kafka, Cluster) else WARM_UP

@@ -81,7 +81,10 @@ class Served(Kernel):
 
 
 class LocalKafka(Kafka):
-    """Its groups do not wait for more members, as is usual in a test suite."""
+    """Its groups do not wait for more members, as is usual in a test suite.
+
+    A member of a new share group gets its partition with its second heartbeat, so that comes soon.
+    """
     address = LOOPBACK
 
     def __init__(self) -> None:
@@ -89,7 +92,9 @@ class LocalKafka(Kafka):
             self.port, self.controller_port, self.tls_port = (
                 stack.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1]
                 for _ in range(3))
-        super().__init__(more={"group.initial.rebalance.delay.ms": 0})
+        super().__init__(more={"group.initial.rebalance.delay.ms": 0,
+                               "group.share.min.heartbeat.interval.ms": 500,
+                               "group.share.heartbeat.interval.ms": 500})
 
 
 def launcher(text: str) -> tuple[str, list[str]]:
@@ -106,13 +111,16 @@ def launcher(text: str) -> tuple[str, list[str]]:
 class Subject:
     """A running broker in one row. The stack is closed after the row's last round.
 
-    Each run may write "room" bytes. The sizes of prepared topics are divided by "shrink".
+    Each run may write "room" bytes. The sizes of prepared topics are divided by "shrink". A client
+    may warm up for "warm_up" seconds. Without "keeps_topics", closing the stack deletes them.
     """
     name: str
     server: Server
     stack: contextlib.ExitStack
     room: int
     shrink: int
+    warm_up: float = 0
+    keeps_topics: bool = True
 
     def create(self, partitions: int) -> str:
         more: dict[str, int | str] = {}
@@ -127,7 +135,7 @@ class Subject:
         if self.name == FLOOR:
             return str(partitions)
         name = self.create(partitions)
-        if self.server.outlives_rows:
+        if self.server.outlives_rows or not self.keeps_topics:
             self.stack.callback(delete_topic, self.server, name)
         return name
 

@@ -62,6 +62,8 @@ TABLES = {
         *by_partitions("µs per record at 10,000/s, ", "paced", "cpu_us"),
         *by_partitions("µs per record at full speed, ", "full", "cpu_us"),
         *by_partitions("Bytes written per byte at 10,000/s, ", "paced", "bytes_per_byte")]),
+    "interfaces": ("Thousand records/s", [(row, row, SPEED) for row in (
+        "full-small", "fetch-16k", "fetch-1k", "java-produce", "java-produce-small", "java-share")]),
     "start": ("Measurement", [
         ("Start to the first record, s", "start", "seconds"), ("Idle memory, MiB", "start", "mib"),
         ("A new group's first record, s", "group", "seconds")]),

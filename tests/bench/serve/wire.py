@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Small clients: of metadata, of a partition that is read repeatedly, and of single records."""
+"""Small clients: of metadata, of equal batches that are read repeatedly, and of single records."""
 import contextlib
+import random
 import socket
 import ssl
 import struct
@@ -8,13 +9,18 @@ import time
 from typing import NamedTuple
 
 from device_lib import batch
-from listener_client import FETCH, Connection, array, string
+from listener_client import FETCH, LIST_OFFSETS, PRODUCE, Connection, array, blob, string
 from timed.clients import VALUE_BYTES
 from timed.servers import CERTIFICATE, PATIENCE, Server
 
 MIB, METADATA = 1 << 20, 3
+# The size of a value in the rows with small records
+SMALL_BYTES = 100
+IN_FLIGHT = 16
 # A batch's header, up to the offset of its last record
 HEADER = struct.Struct(">qi11xi")
+# A partition in the answer to a Fetch: its number, error, end offset and the size of its batches
+FETCHED = struct.Struct(">ihq12xi")
 # UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE and NOT_LEADER_OR_FOLLOWER
 NOT_READY = 3, 5, 6
 
@@ -79,35 +85,99 @@ def receive(link: socket.socket, into: memoryview) -> memoryview:
     return into
 
 
-class Fetcher:
-    """It reads only the headers of the batches, so nearly all its time is the socket's copy."""
+def stored(server: Server, topic: str, partitions: int) -> int:
+    """Return the sum of the partitions' end offsets."""
+    latest = array([struct.pack(">iq", number, -1) for number in range(partitions)])
+    with contextlib.closing(connect(server)) as link:
+        link.send(LIST_OFFSETS, 1, struct.pack(">i", -1) + array([string(topic) + latest]))
+        reply = link.receive()
+    reply.take("i")
+    reply.string()
+    errors, ends = zip(*reply.array(lambda: reply.take("4xh8xq")))
+    if any(errors):
+        raise SystemExit(f"{server.name} answers {errors} instead of the offsets of {topic}")
+    return sum(ends)
 
-    def __init__(self, link: Connection, topic: str, records: int) -> None:
+
+def check_growth(grown: int, sent: int) -> None:
+    if grown != sent:
+        raise SystemExit(f"{sent} records were sent, but the topic has grown by {grown}")
+
+
+def fill_batches(server: Server, topic: str, partitions: int, batch_records: int, size: int,
+                 value_bytes: int = VALUE_BYTES) -> int:
+    """Fill a new topic with equal batches: about that many bytes, and at least one in a partition.
+
+    Return the number of records in each partition.
+    """
+    def check_answer() -> None:
+        if errors := {error for error, _, _ in link.receive_produce().values()} - {0}:
+            raise SystemExit(f"{server.name} refuses a batch with error {errors.pop()}")
+
+    data = batch([random.randbytes(value_bytes) for _ in range(batch_records)])
+    count = max(size // partitions // len(data), 1)
+    batches = array([struct.pack(">i", each) + blob(data) for each in range(partitions)])
+    request = struct.pack(">hhi", -1, -1, PATIENCE * 1000) + array([string(topic) + batches])
+    with contextlib.closing(connect(server)) as link:
+        for partition in range(partitions):
+            write_first(link, topic, partition, data)
+        for _ in range(count - 1):
+            link.send(PRODUCE, 7, request)
+            if len(link.expected) == IN_FLIGHT:
+                check_answer()
+        while link.expected:
+            check_answer()
+    check_growth(stored(server, topic, partitions), partitions * count * batch_records)
+    return count * batch_records
+
+
+class Fetcher:
+    """It reads what fill_batches() has written, where each partition has that many records.
+
+    It looks only at each first and last batch, so nearly all its time is the socket's copy.
+    """
+
+    def __init__(self, link: Connection, topic: str, partitions: int, records: int) -> None:
         self.link, self.topic, self.records = link, string(topic), records
-        self.offset, self.buffer = 0, memoryview(bytearray(2 * MIB))
+        self.offsets, self.buffer = [0] * partitions, memoryview(bytearray((partitions + 1) * MIB))
+
+    def take(self, partition: int, batches: memoryview) -> int:
+        first = self.offsets[partition]
+        base, size, last = HEADER.unpack_from(batches)
+        whole = len(batches) // (12 + size)
+        final = HEADER.unpack_from(batches, max(whole - 1, 0) * (12 + size))[0]
+        count = whole * (last + 1)
+        if base != first or final + last + 1 != first + count:
+            raise SystemExit(f"a fetch at offset {first} returns {whole} batches of {last + 1} "
+                             f"records, which begin at the offsets {base} to {final}")
+        self.offsets[partition] = (first + count) % self.records
+        return count
 
     def fetch(self) -> int:
-        """Ask for the next MiB, and return the number of its records."""
-        first, link = self.offset, self.link.socket
-        partitions = array([struct.pack(">iqi", 0, first, MIB)])
-        self.link.send(FETCH, 4, struct.pack(">iiiib", -1, 0, 1, MIB, 0) +
-                       array([self.topic + partitions]), answered=False)
+        """Ask for the next MiB of each partition, and return the number of records."""
+        link, count = self.link.socket, 0
+        places = array([struct.pack(">iqi", *each, MIB) for each in enumerate(self.offsets)])
+        self.link.send(FETCH, 4, struct.pack(">iiiib", -1, 0, 1, len(self.offsets) * MIB, 0) +
+                       array([self.topic + places]), answered=False)
         reply = receive(link, self.buffer[:int.from_bytes(receive(link, self.buffer[:4]), "big")])
-        layout = f">12x{len(self.topic)}x8xhq16x"
-        (error, end), at = struct.unpack_from(layout, reply), struct.calcsize(layout)
-        while at + HEADER.size <= len(reply):
-            base, size, last = HEADER.unpack_from(reply, at)
-            if base != self.offset:
-                raise SystemExit(f"a fetch returns offset {base} instead of {self.offset}")
-            at += 12 + size
-            if at <= len(reply):
-                self.offset += last + 1
-        count = self.offset - first
-        if error or not count or end != self.records:
-            raise SystemExit(f"a fetch at offset {first} of {self.records} returns {count} "
-                             f"records, the end offset {end} and error {error}")
-        self.offset %= end
+        at = 12 + len(self.topic) + 4
+        for _ in self.offsets:
+            partition, error, end, size = FETCHED.unpack_from(reply, at)
+            at += FETCHED.size + size
+            if error or size < HEADER.size or end != self.records:
+                raise SystemExit(f"a fetch of {self.records} records returns {size} bytes, the "
+                                 f"end offset {end} and error {error}")
+            count += self.take(partition, reply[at - size:at])
         return count
+
+
+def write_first(link: Connection, topic: str, partition: int, data: bytes) -> None:
+    """Write a batch to a new partition, as soon as that is possible."""
+    end = time.monotonic() + PATIENCE
+    while error := link.produce(topic, partition, data)[0]:
+        if error not in NOT_READY or time.monotonic() > end:
+            raise SystemExit(f"the first record is refused with error {error}")
+        time.sleep(0.005)
 
 
 class Writer:
@@ -116,11 +186,7 @@ class Writer:
     def __init__(self, link: Connection, topic: str) -> None:
         self.link, self.topic = link, topic
         self.batch, self.offset = batch([bytes(VALUE_BYTES)]), 1
-        end = time.monotonic() + PATIENCE
-        while error := link.produce(topic, 0, self.batch)[0]:
-            if error not in NOT_READY or time.monotonic() > end:
-                raise SystemExit(f"the first record is refused with error {error}")
-            time.sleep(0.005)
+        write_first(link, topic, 0, self.batch)
 
     def write(self) -> None:
         error, offset, _ = self.link.produce(self.topic, 0, self.batch)

@@ -12,6 +12,7 @@ import floors
 from bench_lib import TOP, call
 from clusters import NODES, kill
 from failovers import failover, terminate
+from java_clients import java_produce, java_share
 from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
 from timed.clients import (LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in_ms, run_light,
                            run_marked)
@@ -21,12 +22,14 @@ from timed.servers import CERTIFICATE, Server
 from timed.topics import create_topic, delete_topic
 from timed.usage import wait_until_idle, write_back
 from timing import beside_deletion, throughput
-from wire import MIB, Fetcher, Writer, connect
+from wire import MIB, SMALL_BYTES, Fetcher, Writer, connect, fill_batches
 
 CONFLUENT_PARTITIONS = 6
 # These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
 SMALL_MIB, LARGE_MIB = 64, 512
 JOURNAL_MIB = 256
+# A batch of so many records nearly fills a fetch of 1 MiB.
+MIB_RECORDS = 1014
 ONE_REQUEST = "--clients=1", "--in-flight=1"
 Prepare = Callable[[Subject], Run]
 
@@ -75,6 +78,11 @@ def lone_writer(subject: Subject) -> Run:
     return keyed(1, subject, more=[*ONE_REQUEST, "--batch-size=1"])
 
 
+def small_records(subject: Subject) -> Run:
+    run = keyed(1, subject, more=["--tail", f"--size={SMALL_BYTES}", "--batch-size=16K"])
+    return lambda seconds: run(seconds) | {"value_bytes": SMALL_BYTES}
+
+
 def idle(subject: Subject) -> Run:
     def run(seconds: float) -> Figures:
         meter = Meter(subject.server)
@@ -90,7 +98,8 @@ def idle(subject: Subject) -> Run:
     return run
 
 
-def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
+def fetch(mib: int, subject: Subject, tls: bool = False, partitions: int = 1,
+          batch_records: int = MIB_RECORDS) -> Run:
     def run(seconds: float) -> Figures:
         meter = Meter(subject.server)
         throughput(fetcher.fetch, lead_in_ms(seconds) / 1000)
@@ -99,12 +108,13 @@ def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
         meter.mark()
         return meter.add_to(found)
 
-    topic = subject.topic(1)
-    records = fill(subject, topic, 1, mib * MIB)
+    topic = subject.topic(partitions)
+    records = fill_batches(subject.server, topic, partitions, batch_records,
+                           mib * MIB // subject.shrink)
     link = subject.stack.enter_context(contextlib.closing(connect(subject.server, tls)))
-    fetcher = Fetcher(link, topic, records)
+    fetcher = Fetcher(link, topic, partitions, records)
     # The first pass finds the caches as the producers have left them.
-    while fetcher.fetch() and fetcher.offset:
+    while fetcher.fetch() and fetcher.offsets[0]:
         pass
     return run
 
@@ -234,8 +244,14 @@ ROWS = [
     paced(100, 3),
     paced(1000, 3),
     full(1000, 2),
+    Row("full-small", 1, PAIR, small_records),
     *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy, grows_journal=False)
       for mib in (SMALL_MIB, LARGE_MIB)),
+    *(Row(f"fetch-{count}k", 1, PAIR, partial(fetch, LARGE_MIB, partitions=6, batch_records=count),
+          grows_journal=False) for count in (16, 1)),
+    Row("java-produce", 1.5, PAIR, partial(java_produce, VALUE_BYTES)),
+    Row("java-produce-small", 1, PAIR, partial(java_produce, SMALL_BYTES)),
+    Row("java-share", 1, PAIR, java_share, grows_journal=False),
     Row("confluent-produce", 1.5, (*PAIR, SYNCED), confluent_produce),
     Row("confluent-consume", 1, PAIR, confluent_consume, grows_journal=False),
     Row("group", 1, (*PAIR, TEMPORARY), new_group, grows_journal=False),

@@ -8,7 +8,7 @@ from typing import IO
 from bench_lib import BUILD
 from timed.results import Figures
 from timed.servers import Kafka, Server
-from timed.usage import compiler_seconds, processor_seconds, stolen_seconds
+from timed.usage import compiler_seconds, jvm_compiler_seconds, processor_seconds, stolen_seconds
 
 LIGHT = f"{BUILD}/tools/kbroker"
 KEY_BYTES, VALUE_BYTES = 16, 1024
@@ -27,15 +27,16 @@ def lead_in_ms(seconds: float) -> int:
 
 
 class Meter:
-    """It reads the clocks at both ends of the measured time."""
+    """It reads the clocks at both ends of the measured time. "jvm" is the pid of a Java client."""
 
-    def __init__(self, server: Server) -> None:
-        self.server = server
+    def __init__(self, server: Server, jvm: int = 0) -> None:
+        self.server, self.jvm = server, jvm
         self.readings: list[tuple[float, ...]] = []
 
     def mark(self) -> None:
         self.readings.append((time.time(), processor_seconds(self.server),
-                              compiler_seconds(self.server), stolen_seconds()))
+                              compiler_seconds(self.server), stolen_seconds(),
+                              jvm_compiler_seconds(self.jvm) if self.jvm else 0))
 
     def follow(self, marks: IO[str]) -> str:
         """Wait until a client has printed "begin" and "end". Return its other lines."""
@@ -54,7 +55,10 @@ class Meter:
         counts some time both as idle and as stolen.
         """
         first, last = self.readings
-        seconds, broker, compilers, stolen = (max(new - old, 0) for old, new in zip(first, last))
+        seconds, broker, compilers, stolen, client = (max(new - old, 0)
+                                                      for old, new in zip(first, last))
+        if self.jvm:
+            found["client_compiling"] = client / seconds
         if self.server.is_java:
             found["compiling"] = compilers / seconds
         records = seconds * found["records_per_second"]

@@ -22,11 +22,13 @@ FIGURES = {"records_per_second": ("thousand/s", 1000), "p50_us": ("ms median", 1
            "flushes_per_record": ("flushes/1,000", 0.001), "mib": ("MiB", 1),
            "segments_per_record": ("segments", 1), "processors": ("% CPU", 0.01),
            "compiling": ("% JIT", 0.01), "others": ("% others", 0.01),
+           "client_compiling": ("% client's JIT", 0.01),
            "early_mib": ("MiB early", 1), "loaded_mib": ("MiB after loads", 1),
            "bytes_per_second": ("MB/s", 1e6), "start_s": ("s to start", 1),
            "stolen": ("% stolen", 0.01), "seconds": ("s", 1)}
 # A median above this share of a processor is reported with the results.
 DISTURBANCES = {"compiling": (WARM, "Java's compilers"), "others": (IDLE, "The other brokers"),
+                "client_compiling": (WARM, "The compilers of Java's client"),
                 "stolen": (0.2, "The hypervisor")}
 
 

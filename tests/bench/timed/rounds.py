@@ -30,7 +30,8 @@ class Contender:
     """A subject that is ready to run. "written" is the number of bytes that its last run wrote.
 
     A profile shows the time for each "unit", if there is one. A run that returns "produced", its
-    number of keyed records, also gets the disk's bytes and flushes for them.
+    number of keyed records, also gets the disk's bytes and flushes for them. It returns
+    "value_bytes" if its values do not have the usual size.
     """
     name: str
     run: Run
@@ -57,8 +58,8 @@ class Rounds:
             before = compiler_seconds(each.server)
             found = each.run(min(self.seconds, WARM_UP_SECONDS))
             share = (compiler_seconds(each.server) - before) / (time.monotonic() - began)
-            each.written = round(found["records_per_second"] * self.seconds * VALUE_BYTES *
-                                 each.server.replicas)
+            each.written = round(found["records_per_second"] * self.seconds *
+                                 found.get("value_bytes", VALUE_BYTES) * each.server.replicas)
             say(f"{self.row}, warm-up, {each.name}: {describe(found)}")
             if found.get("compiling", share) < WARM:
                 break
@@ -84,7 +85,8 @@ class Rounds:
         write_back(each.server)
         each.written = counters().bytes - disks.bytes
         if records := found.get("produced"):
-            found["bytes_per_byte"] = each.written / records / (KEY_BYTES + VALUE_BYTES)
+            size = KEY_BYTES + found.get("value_bytes", VALUE_BYTES)
+            found["bytes_per_byte"] = each.written / records / size
             found["flushes_per_record"] = flushes / records
         say(f"{title}: {describe(found)}")
         return {key: float(f"{found[key]:.5g}") for key in FIGURES if found.get(key) is not None}

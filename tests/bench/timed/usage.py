@@ -68,15 +68,18 @@ def processor_seconds(server: Server) -> float:
     return total
 
 
-def compiler_seconds(server: Server) -> float:
-    """The processor time of its JVMs' compilers, which shows how far from warm they are"""
+def jvm_compiler_seconds(pid: int) -> float:
+    """The processor time of a JVM's compilers, which shows how far from warm it is"""
     ticks = 0
-    for process in server.processes:
-        for path in glob.glob(f"/proc/{process.pid}/task/*/stat"):
-            with contextlib.suppress(OSError), open(path, encoding="utf-8") as stat:
-                name, _, rest = stat.read().rpartition(")")
-                ticks += sum(map(int, rest.split()[11:13])) * (" CompilerThre" in name)
+    for path in glob.glob(f"/proc/{pid}/task/*/stat"):
+        with contextlib.suppress(OSError), open(path, encoding="utf-8") as stat:
+            name, _, rest = stat.read().rpartition(")")
+            ticks += sum(map(int, rest.split()[11:13])) * (" CompilerThre" in name)
     return ticks / TICKS
+
+
+def compiler_seconds(server: Server) -> float:
+    return sum(jvm_compiler_seconds(process.pid) for process in server.processes)
 
 
 def write_back(server: Server | None) -> None:

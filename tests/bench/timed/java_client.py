@@ -1,22 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Kafka's own producers, from the folder client/."""
+"""Kafka's own producers and share consumer, from the folder java/."""
+import contextlib
 import glob
 import json
 import os
 import subprocess
 
 from bench_lib import OUT, TOP, call
-from rows import RUN_BYTES, Stage
 from timed.clients import Meter, lead_in_ms
 from timed.results import Figures
-from timed.servers import JARS, JAVA, LOGS, Server
+from timed.servers import BENCHMARK, JARS, JAVA, LOGS, Server
 
-SOURCES = f"{TOP}/tests/bench/seconds/client"
+SOURCES = f"{TOP}/tests/bench/timed/java"
 
 
 def compile_client() -> str:
-    """Returns its class path."""
-    classes, sources = f"{OUT}/seconds-classes", glob.glob(f"{SOURCES}/*.java")
+    """Return its class path."""
+    classes, sources = f"{OUT}/{BENCHMARK}-classes", glob.glob(f"{SOURCES}/*.java")
     main, changed = f"{classes}/Client.class", max(map(os.path.getmtime, [*sources, JARS]))
     if not os.path.exists(main) or os.path.getmtime(main) < changed:
         call([f"{JAVA}c", "--release", "25", "-proc:none", "-d", classes, "-cp", f"{JARS}/*",
@@ -25,24 +25,24 @@ def compile_client() -> str:
 
 
 class JavaClient:
-    """One JVM for all runs of a row"""
+    """One JVM for all runs of a row, with any further options. The stack ends it."""
     OPTIONS = ("-XX:+UseSerialGC", "-Xms768M", "-Xmx1G", "-Xmn384M", "-XX:+AlwaysPreTouch",
                "-XX:+UseTransparentHugePages", "-Xlog:disable", "-Xlog:all=warning:stderr",
-               "-XX:+DisplayVMOutputToStderr", "-XX:+UnlockDiagnosticVMOptions",
-               f"-XX:CompilerDirectivesFile={SOURCES}/compilers")
+               "-XX:+DisplayVMOutputToStderr")
 
-    def __init__(self, stage: Stage) -> None:
+    def __init__(self, stack: contextlib.ExitStack, *options: str) -> None:
         with open(f"{LOGS}/client", "ab") as log:
-            self.process = stage.stack.enter_context(subprocess.Popen(
-                [JAVA, *self.OPTIONS, "-cp", compile_client(), "Client"],
+            self.process = stack.enter_context(subprocess.Popen(
+                [JAVA, *self.OPTIONS, *options, "-cp", compile_client(), "Client"],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True))
-        stage.stack.callback(self.process.kill)
+        stack.callback(self.process.kill)
 
-    def run(self, server: Server, topic: str, seconds: float) -> Figures:
+    def run(self, verb: str, server: Server, topic: str, seconds: float, *more: object) -> Figures:
+        """The further words are those of Client.java, from MAX_RECORDS on."""
         assert self.process.stdin and self.process.stdout
-        print(server.target(), topic, lead_in_ms(seconds), round(seconds * 1000), RUN_BYTES,
+        print(verb, server.target(), topic, lead_in_ms(seconds), round(seconds * 1000), *more,
               file=self.process.stdin, flush=True)
-        meter = Meter(server)
+        meter = Meter(server, self.process.pid)
         meter.follow(self.process.stdout)
         if not (answer := self.process.stdout.readline()):
             raise SystemExit(f"Kafka's client has failed: see {LOGS}")
