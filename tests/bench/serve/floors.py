@@ -14,13 +14,15 @@ import tempfile
 import time
 from typing import IO
 
+from bench_lib import call
+from programs import BACKUP_MIB
 from subjects import LOOPBACK
 from timed.clients import RATE
 from timed.results import Figures
 from timed.rounds import Run
 from timed.servers import DATA
 from timing import TICK, beside_deletion, latencies, throughput
-from wire import MIB, receive
+from wire import MIB, MIB_RECORDS, receive
 
 # A record with its key and its framing in a batch
 RECORD_BYTES = 1050
@@ -91,6 +93,26 @@ def deletion(stack: contextlib.ExitStack, shrink: int) -> Run:
         return beside_deletion(file.write, large.close, large.tell(), seconds)
 
     file = SyncedFile(stack)
+    return run
+
+
+def file_copy(stack: contextlib.ExitStack, shrink: int) -> Run:
+    """cp and sync, from the page cache. The copies stay until the row ends."""
+    def run(_: float) -> Figures:
+        target = stack.enter_context(tempfile.NamedTemporaryFile(dir=DATA)).name
+        source.seek(0)
+        while source.read(MIB):
+            pass
+        began = time.monotonic()
+        call(["cp", "--reflink=never", source.name, target])
+        call(["sync", target])
+        seconds = time.monotonic() - began
+        if (size := os.path.getsize(target)) != source.tell():
+            raise SystemExit(f"the copy has {size} bytes instead of {source.tell()}")
+        return {"records_per_second": size * MIB_RECORDS / MIB / seconds, "seconds": seconds}
+
+    source = stack.enter_context(tempfile.NamedTemporaryFile(dir=DATA, buffering=0))
+    append(source, BACKUP_MIB // shrink)
     return run
 
 

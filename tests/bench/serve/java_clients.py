@@ -12,11 +12,10 @@ from timed.java_client import JavaClient
 from timed.results import Figures, describe
 from timed.rounds import WARM_UP_SECONDS, Run
 from timed.usage import WARM
-from wire import MIB, SMALL_BYTES, check_growth, fill_batches, stored
+from wire import BATCH_16K_RECORDS, MIB, SMALL_BYTES, check_growth, fill_batches, stored
 
 PARTITIONS = 6
-# The backlog is batches of 16 KB, as a default producer writes them.
-BACKLOG_MIB, BACKLOG_BATCH_RECORDS = 256, 150
+BACKLOG_MIB = 256
 Prepare = Callable[[JavaClient, Subject], Run]
 # The subjects of a row have the same stack, and share its JVM.
 CLIENTS: dict[contextlib.ExitStack, JavaClient] = {}
@@ -58,7 +57,7 @@ def producer(value_bytes: int, client: JavaClient, subject: Subject) -> Run:
 def share_consumer(client: JavaClient, subject: Subject) -> Run:
     """Each run has a new group. With its lead-in, it takes at most nine tenths of the backlog."""
     topic = subject.topic(1)
-    records = fill_batches(subject.server, topic, 1, BACKLOG_BATCH_RECORDS,
+    records = fill_batches(subject.server, topic, 1, BATCH_16K_RECORDS,
                            BACKLOG_MIB * MIB // subject.shrink, SMALL_BYTES)
     return lambda seconds: client.run("share", subject.server, topic, seconds, records * 3 // 4)
 

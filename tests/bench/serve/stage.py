@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import itertools
+import os
 import shlex
 import time
 from functools import partial
@@ -10,7 +11,7 @@ from functools import partial
 from bench_lib import say
 from clusters import Cluster, FloorCluster, KafkaCluster, ServedCluster
 from links import apart
-from subjects import ASYNC, FLOOR, KAFKA, SYNCED, LocalKafka, Served, Subject
+from subjects import ASYNC, FLOOR, KAFKA, SHARED, SYNCED, LocalKafka, Served, Subject
 from timed.results import Figures, Round, describe
 from timed.rounds import WARM_UP_SECONDS, Contender, Rounds, Run
 from timed.servers import Server, kernels_of
@@ -33,6 +34,7 @@ class Bench:
         self.options, self.stack = options, stack.enter_context(contextlib.ExitStack())
         self.standing: dict[str, Server] = {}
         self.grown: set[Server] = set()
+        os.mkdir(SHARED)
 
     def subject(self, name: str, server: Server, stack: contextlib.ExitStack) -> Subject:
         room = ROW_BYTES // (self.options.rounds + 1) // min(server.replicas, 2)
@@ -52,12 +54,14 @@ class Bench:
             return KafkaCluster() if row.is_cluster else LocalKafka()
         if name == FLOOR:
             return FloorCluster()
-        return (ServedCluster if row.is_cluster else Served)(self.options.commands[name], row.tls)
+        command = [*self.options.commands[name], *row.options]
+        return (ServedCluster if row.is_cluster else Served)(command, row.tls)
 
     def server(self, row: Row, name: str, stack: contextlib.ExitStack) -> Server:
         """Subjects that differ only in a topic's config share a server that stands."""
-        key = KAFKA if name == SYNCED else shlex.join(self.options.commands.get(name, [name]))
-        stands = key == KAFKA or (row.is_cluster and not row.tls)
+        key = KAFKA if name in (KAFKA, SYNCED) else shlex.join(
+            [*self.options.commands.get(name, [name]), *row.options])
+        stands = key == KAFKA or row.shares_broker or (row.is_cluster and not row.tls)
         if stands and key in self.standing:
             return self.standing[key]
         with contextlib.ExitStack() as starting:

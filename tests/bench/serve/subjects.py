@@ -21,6 +21,8 @@ from timed.usage import family
 SERVE, TEMPORARY, KAFKA, SYNCED, FLOOR = "serve", "temporary", "kafka", "synced", "floor"
 ASYNC = "async"
 LOOPBACK = "127.0.0.1"
+# The files of the clients, and the backups
+SHARED = f"{DATA}/shared"
 
 
 class Served(Kernel):
@@ -65,9 +67,12 @@ class Served(Kernel):
     def tls_target(self) -> str:
         return f"{LOOPBACK}:{self.ports['SSL']}"
 
+    def command(self, *words: str) -> list[str]:
+        """Return the arguments with which the host runs one of its commands."""
+        return [self.argv[0], "--data", self.data, *words]
+
     def shell(self, script: str) -> str:
-        return call([self.argv[0], "exec", "--data", self.data, "bash", "-c", script], input="",
-                    timeout=PATIENCE)
+        return call(self.command("exec", "bash", "-c", script), input="", timeout=PATIENCE)
 
     def __exit__(self, error: object = None, *_: object) -> None:
         try:

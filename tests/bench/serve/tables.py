@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The tables of the results, for the terminal and for the manual."""
 import textwrap
+from typing import NamedTuple
 
 from bars import number
 from bench_lib import markup, print_table
 from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY
-from timed.results import Results, Table, cell, compact, ratio
+from timed.results import Results, Table, cell, compact, quotients, ratio
 from workloads import ROWS
 
 # A line of a table has a title, a row and a figure.
@@ -62,12 +63,60 @@ TABLES = {
         *by_partitions("µs per record at 10,000/s, ", "paced", "cpu_us"),
         *by_partitions("µs per record at full speed, ", "full", "cpu_us"),
         *by_partitions("Bytes written per byte at 10,000/s, ", "paced", "bytes_per_byte")]),
-    "interfaces": ("Thousand records/s", [(row, row, SPEED) for row in (
-        "full-small", "fetch-16k", "fetch-1k", "java-produce", "java-produce-small", "java-share")]),
     "start": ("Measurement", [
         ("Start to the first record, s", "start", "seconds"), ("Idle memory, MiB", "start", "mib"),
         ("A new group's first record, s", "group", "seconds")]),
 }
+
+
+class Interface(NamedTuple):
+    """A line of the table of interfaces. The peer's figure is that of the subject "theirs"."""
+    title: str
+    row: str
+    peer: str = "Kafka"
+    theirs: str = KAFKA
+    figure: str = SPEED
+    their_figure: str = SPEED
+
+
+INTERFACES = [
+    Interface("Java's producer, 1 KiB", "java-produce"),
+    Interface("Java's producer, 100 bytes", "java-produce-small"),
+    Interface("Java's share consumer, 100 bytes", "java-share"),
+    Interface("Produce requests, 1 KiB, 1 partition", "full-1"),
+    Interface("Produce requests, 1 KiB, 100 partitions", "full-100"),
+    Interface("Produce requests, 100 bytes", "full-small"),
+    Interface("Fetch requests, batches of 1 MiB", "fetch-512"),
+    Interface("Fetch requests, batches of 16 KB", "fetch-16k"),
+    Interface("Fetch requests, batches of 1 KB", "fetch-1k"),
+    Interface("Python package, send", "python-send", "confluent-kafka"),
+    Interface("Python package, read", "python-read", "confluent-kafka"),
+    Interface("``produce``", "produce", "kcat"),
+    Interface("``produce --input json``", "produce-json", "kcat, plain lines"),
+    Interface("``consume``", "consume", "kcat"),
+    Interface("``backup``", "backup", "``cp`` and ``sync``", FLOOR),
+    Interface("Latency beside a busy program, ms (less is better)", "busy", "serve without it",
+              SERVE, "p50_us", "usual_p50_us"),
+]
+
+
+def interfaces(results: Results, ours: list[str]) -> Table:
+    """Each of our subjects is compared with the peer, and serve also with the others."""
+    others = [each for each in ours if each != SERVE]
+    table = [["Thousand records/s", "Peer", "Peer's figure", *ours,
+              *(f"{each} / peer" for each in ours), *(f"serve / {each}" for each in others)]]
+    for title, row, peer, theirs, figure, their_figure in INTERFACES:
+        values = {each: results.values(row, each, figure) for each in (SERVE, *others)}
+        # If the peer is serve itself, each subject is its own peer.
+        peers = {each: results.values(row, each if theirs == SERVE else theirs, their_figure)
+                 for each in values}
+        pairs = [*((values[each], peers[each]) for each in ours),
+                 *((values[SERVE], values[each]) for each in others)]
+        if row in results.rows:
+            table.append([title, peer, cell(peers[SERVE], number),
+                          *(cell(values[each], number) for each in ours),
+                          *(cell(quotients(*pair), ratio) for pair in pairs)])
+    return compact(table)
 
 
 def tables(results: Results, name: str, added: list[str]) -> list[Table]:
@@ -105,6 +154,10 @@ def show(results: Results) -> None:
         for index, table in enumerate(tables(results, name, added)):
             print("" if index else f"\n== {name} ==\n")
             print_table(table)
+    if table := interfaces(results, [each for each in results.subjects()
+                                     if each not in (KAFKA, SYNCED, FLOOR)]):
+        print("\n== interfaces ==\n")
+        print_table([[text.replace("``", "") for text in line] for line in table])
     print("\nA cell has the median and the range. serve and synced Kafka sync before they "
           f"acknowledge;\nasync, temporary and Kafka do not.\n\n{conditions(results)}")
 
@@ -112,6 +165,7 @@ def show(results: Results) -> None:
 def fill_in(manual: str, results: Results) -> str:
     """Replace the text between the comments "begin NAME" and "end NAME"."""
     blocks = {name: "\n\n".join(map(markup, tables(results, name, []))) for name in TABLES}
+    blocks["interfaces"] = markup(interfaces(results, [SERVE]))
     for name, text in (blocks | {"conditions": conditions(results, names_rows=False)}).items():
         head, begin, rest = manual.partition(f".. begin {name}\n")
         _, end, tail = rest.partition(f".. end {name}\n")

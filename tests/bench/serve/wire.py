@@ -16,6 +16,8 @@ from timed.servers import CERTIFICATE, PATIENCE, Server
 MIB, METADATA = 1 << 20, 3
 # The size of a value in the rows with small records
 SMALL_BYTES = 100
+# The small records in a batch of 16 KB, and the others in a batch that nearly fills a MiB
+BATCH_16K_RECORDS, MIB_RECORDS = 150, 1014
 IN_FLIGHT = 16
 # A batch's header, up to the offset of its last record
 HEADER = struct.Struct(">qi11xi")

@@ -3,17 +3,19 @@
 import contextlib
 import dataclasses
 import json
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
 import floors
+import programs
 from bench_lib import TOP, call
 from clusters import NODES, kill
 from failovers import failover, terminate
 from java_clients import java_produce, java_share
-from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
+from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Served, Subject, memory_mib
 from timed.clients import (LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in_ms, run_light,
                            run_marked)
 from timed.results import Figures
@@ -22,14 +24,14 @@ from timed.servers import CERTIFICATE, Server
 from timed.topics import create_topic, delete_topic
 from timed.usage import wait_until_idle, write_back
 from timing import beside_deletion, throughput
-from wire import MIB, SMALL_BYTES, Fetcher, Writer, connect, fill_batches
+from wire import MIB, MIB_RECORDS, SMALL_BYTES, Fetcher, Writer, connect, fill_batches
 
 CONFLUENT_PARTITIONS = 6
 # These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
 SMALL_MIB, LARGE_MIB = 64, 512
 JOURNAL_MIB = 256
-# A batch of so many records nearly fills a fetch of 1 MiB.
-MIB_RECORDS = 1014
+# It computes until its input ends, and fails if the loop has not lasted that long.
+BUSY_SCRIPT = "while :; do :; done & echo busy; read -r; kill $!; wait $!; [ $? = 143 ]"
 ONE_REQUEST = "--clients=1", "--in-flight=1"
 Prepare = Callable[[Subject], Run]
 
@@ -76,6 +78,26 @@ def replicated(partitions: int, subject: Subject, rate: int = 0) -> Run:
 
 def lone_writer(subject: Subject) -> Run:
     return keyed(1, subject, more=[*ONE_REQUEST, "--batch-size=1"])
+
+
+def beside_busy_program(subject: Subject) -> Run:
+    """A run has two parts. The first one has no such program, and gives "usual_p50_us"."""
+    def run(seconds: float) -> Figures:
+        assert isinstance(subject.server, Served)
+        usual = write(seconds)
+        with subprocess.Popen(subject.server.command("exec", "bash", "-c", BUSY_SCRIPT),
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as program:
+            assert program.stdout
+            program.stdout.readline()
+            found = write(seconds)
+            program.communicate()
+        if program.returncode:
+            raise SystemExit(f"the busy program has ended with {program.returncode}")
+        return found | {"usual_p50_us": usual["p50_us"],
+                        "produced": usual["produced"] + found["produced"]}
+
+    write = lone_writer(subject)
+    return run
 
 
 def small_records(subject: Subject) -> Run:
@@ -179,7 +201,8 @@ class Row:
     """The seconds and the subjects are defaults. A row without "prepare" starts its own brokers.
 
     A cluster's floor takes the same load as the brokers, and its TLS is that between the nodes.
-    A profile shows the time for each "unit", if there is one.
+    A profile shows the time for each "unit", if there is one. kbroker-serve gets the "options".
+    Rows that have "shares_broker" and the same options use one kbroker-serve, and must write little.
     """
     name: str
     seconds: float
@@ -192,16 +215,18 @@ class Row:
     rate: int = 0
     is_apart: bool = False
     unit: str = "record"
+    options: tuple[str, ...] = ()
+    shares_broker: bool = False
 
     @property
     def is_cluster(self) -> bool:
         return self.name.startswith("cluster-")
 
     def takes(self, subject: str) -> bool:
+        if subject in (KAFKA, SYNCED):
+            return KAFKA in self.subjects
         if not self.is_cluster:
             return subject != FLOOR or bool(self.floor)
-        if subject in (KAFKA, SYNCED):
-            return not self.tls
         return subject in self.subjects if subject == FLOOR else not subject.endswith(TEMPORARY)
 
 
@@ -256,6 +281,15 @@ ROWS = [
     Row("confluent-consume", 1, PAIR, confluent_consume, grows_journal=False),
     Row("group", 1, (*PAIR, TEMPORARY), new_group, grows_journal=False),
     Row("deletion", 1, (*PAIR, FLOOR), deletion, floors.deletion, warms_up=False),
+    Row("backup", 1, (SERVE, FLOOR), programs.backup, floors.file_copy, warms_up=False,
+        grows_journal=False, options=programs.BACKUP_OPTIONS),
+    *(Row(name, 1, PAIR, prepare, options=programs.PYTHON_OPTIONS, shares_broker=True)
+      for name, prepare in (("python-send", programs.python_send),
+                            ("python-read", programs.python_read))),
+    Row("produce", 1, PAIR, programs.produce, shares_broker=True),
+    Row("produce-json", 1, PAIR, partial(programs.produce, as_json=True), shares_broker=True),
+    Row("consume", 1, PAIR, programs.consume, grows_journal=False, shares_broker=True),
+    Row("busy", 1, (SERVE,), beside_busy_program, shares_broker=True),
     Row("tls-produce", 1, PAIR, partial(keyed, 100, tls=True), tls=True),
     Row("tls-fetch", 1, PAIR, partial(fetch, SMALL_MIB, tls=True), tls=True, grows_journal=False),
 ]

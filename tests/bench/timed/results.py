@@ -16,6 +16,7 @@ Round = dict[str, Figures]
 
 # The figures that are saved, with the name and the size of the unit in which they are shown
 FIGURES = {"records_per_second": ("thousand/s", 1000), "p50_us": ("ms median", 1000),
+           "usual_p50_us": ("ms usual median", 1000),
            "p99_us": ("ms p99", 1000), "tail_us": ("ms p99.9", 1000),
            "max_us": ("ms max", 1000), "cpu_us": ("µs CPU", 1),
            "own_processors": ("% client", 0.01), "bytes_per_byte": ("bytes/byte", 1),
@@ -50,6 +51,10 @@ def cell(values: list[float], show: Callable[[float], str]) -> str:
     return f"{show(statistics.median(values))} ({show(min(values))}-{show(max(values))})"
 
 
+def quotients(ours: list[float], theirs: list[float]) -> list[float]:
+    return [our / their for our, their in zip(ours, theirs) if their]
+
+
 def compact(table: Table) -> Table:
     """Leave out the lines and columns that have no figure."""
     columns = [each for each in zip(*(line for line in table if any(line[1:]))) if any(each[1:])]
@@ -76,8 +81,7 @@ class Results:
 
     def ratios(self, row: str, ours: str, theirs: str, figure: str) -> list[float]:
         """A ratio is taken within each round, so a slow minute of the host affects both sides."""
-        pairs = zip(self.values(row, ours, figure), self.values(row, theirs, figure))
-        return [our / their for our, their in pairs if their]
+        return quotients(self.values(row, ours, figure), self.values(row, theirs, figure))
 
     def is_behind(self, row: str, subject: str, rate: int) -> bool:
         """A subject that misses a fixed rate has a backlog rather than a latency."""
