@@ -44,15 +44,18 @@ kb_options()
 	     END { for (i = 0; i < n; i++) if (lines[i] ~ /^(# )?CONFIG_/) print lines[i] }' "$@"
 }
 
-# kb_build_kernel NAME SOURCE ARCH OPTIONS FLAGS: builds a kernel with nothing but OPTIONS, unless the
-# cache has it, and prints its directory. FLAGS are words for make.
+# kb_build_kernel NAME SOURCE ARCH OPTIONS FLAGS [SCRIPT]: builds a kernel with nothing but OPTIONS,
+# unless the cache has it, and prints its directory. FLAGS are words for make. SCRIPT is called in
+# place of gcc, and can keep temporary files in the folder "precompiled".
 kb_build_kernel()
 {
-	local name=$1 source=$2 arch=$3 config=$4 flags=$5 key out dropped kmake cross=''
+	local name=$1 source=$2 arch=$3 config=$4 flags=$5 script=${6:-}
+	local key out dropped kmake cross=''
 
 	[[ $arch != arm64 || $(kb_host_arch) = arm64 ]] || cross=$(kb_triplet arm64)-
 	# A module needs the compiler of its kernel, so a new compiler builds a new kernel.
 	key="$config $flags $("${cross}gcc" -dumpfullversion)"
+	[ -z "$script" ] || key+=" $(grep -vE '^\s*#( |$)' "$script")"
 	key="$(cat "$source/.kbroker-version") $(printf '%s' "$key" | sha256sum | cut -c1-16)"
 	# one directory per set of options: clones with others don't rebuild each other's
 	out=$KB_CACHE/$name-$(printf '%s' "$key" | sha256sum | cut -c1-8)
@@ -71,6 +74,11 @@ kb_build_kernel()
 		# that a build with others would find nothing in the cache.
 		kmake=(env KBUILD_BUILD_TIMESTAMP="Thu Jan  1 00:00:00 UTC 1970" KBUILD_BUILD_USER=kbroker KBUILD_BUILD_HOST=kbroker
 		       make -C "$source" O="$out" ARCH="$arch" CROSS_COMPILE="$cross")
+		if [ -n "$script" ]; then
+			# The cache is shared, so the commands must not name one clone.
+			install "$script" "$out/cc"
+			kmake+=(CC="$out/cc")
+		fi
 		"${kmake[@]}" -s KCONFIG_ALLCONFIG="$out/fragment" allnoconfig >"$out/build.log" 2>&1 ||
 			{ tail -20 "$out/build.log" >&2; kb_die "the configuration failed"; }
 		# allnoconfig drops what has an unmet dependency without a word
@@ -81,6 +89,7 @@ kb_build_kernel()
 		"${kmake[@]}" $flags -j"$KB_JOBS" all 2>&1 | tee -a "$out/build.log" |
 			kb_progress "the kernel $name" >/dev/null ||
 			{ grep -E 'error|Error' "$out/build.log" | tail -20 >&2; kb_die "the kernel did not build"; }
+		rm -rf "$out/precompiled"
 		echo "$key" >"$out/.kbroker-key"
 	fi
 	exec 9>&-
