@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from bars import OURS, THEIRS, WIDTH, document, number, text
 from subjects import ASYNC, KAFKA, SERVE, SYNCED
-from tables import NAMES, RATES, SPEED, Line, by_partitions
+from tables import NAMES, RATES, SPEED, Line
 from timed.results import Results, ratio
 
 MARGIN, PANEL, LABEL, BAR, LINE = 16, 260, 84, 112, 16
@@ -24,16 +24,13 @@ def typical(row: str, values: list[float]) -> float:
     return max(values) if row in WORST_COUNTS else statistics.median(values)
 
 
-def latencies(suffix: str) -> list[Line]:
-    titles = {"lone": "one writer that waits", "500": "500 records/s", "2000": "2,000 records/s"}
-    return [(title, f"cluster-{name}{suffix}", "p50_us") for name, title in titles.items()]
-
-
 # Each part has a title and sections. A section has a heading and up to three panels.
 PARTS = {
     "Three nodes, three replicas, acks=all": {
-        "Median latency, ms (less is better)": latencies(""),
-        "The same with 1 ms between the nodes": latencies("-apart"),
+        "Median latency, ms (less is better)": [
+            ("one writer that waits", "cluster-lone", "p50_us"),
+            ("the same, nodes 1 ms apart", "cluster-lone-apart", "p50_us"),
+            ("2,000 records/s", "cluster-2000", "p50_us")],
         "Thousand records of 1 KiB per second (more is better), and disk writes (less is better)": [
             ("3 partitions", "cluster-full-3", SPEED),
             ("100 partitions", "cluster-full-100", SPEED),
@@ -46,13 +43,14 @@ PARTS = {
             ("planned stop of a node", "cluster-stop", "max_us"),
             ("kill of a node", "cluster-kill", "max_us")]},
     "One broker": {
-        "Produce: thousand records per second (more is better)": by_partitions("", "full", SPEED),
+        "Produce: thousand records per second (more is better)": [
+            ("1 partition", "full-1", SPEED), ("100 partitions", "full-100", SPEED),
+            ("Java's default producer", "java-produce", SPEED)],
         "Consume: thousand records per second (more is better)": [
-            ("64 MiB, within serve's memory", "fetch-64", SPEED),
-            ("512 MiB, beyond it", "fetch-512", SPEED),
-            ("confluent-kafka, 512 MiB", "confluent-consume", SPEED)],
+            ("batches of 1 MiB", "fetch-512", SPEED), ("batches of 16 KB", "fetch-16k", SPEED),
+            ("Java's share consumer, 100 bytes", "java-share", SPEED)],
         "Latency, start and memory (less is better)": [
-            ("median at 10,000/s, ms", "paced-100", "p50_us"),
+            ("median at 10,000/s, ms", "paced-1", "p50_us"),
             ("start to the first record, s", "start", "seconds"),
             ("idle memory, MiB", "start", "mib")]},
 }

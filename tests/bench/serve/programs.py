@@ -6,6 +6,7 @@ kbroker's programs work with kbroker-serve, and the usual ones with Kafka.
 import json
 import os
 import random
+import re
 import shlex
 import shutil
 import sys
@@ -33,6 +34,14 @@ PYTHON_OPTIONS = "--host-files", f"--share={HERE}"
 BACKUP_OPTIONS = (f"--share={SHARED}",)
 # With smaller limits, kcat would rest for a second whenever its queue is full.
 KCAT_QUEUE = "-Xqueued.min.messages=10000000", "-Xqueued.max.messages.kbytes=1000000"
+
+
+def kcat_version() -> str:
+    """The result is empty if kcat is not installed."""
+    if not shutil.which("kcat"):
+        return ""
+    found = re.search(r"Version (\S+) .*(librdkafka [\d.]+)", call(["kcat", "-V"]))
+    return " with ".join(found.groups()) if found else "unknown"
 
 
 def time_program(server: Server, records: int, script: str) -> tuple[Figures, str]:

@@ -8,6 +8,7 @@ it imports only the client that it uses.
 """
 import itertools
 import sys
+lazy from typing import Any
 
 PATIENCE = 60
 
@@ -44,8 +45,8 @@ def confluent_read(address: str, topic: str, records: int) -> int:
     """It joins no group, and does not rest for a second when its queue is full."""
     from confluent_kafka import Consumer, TopicPartition
 
-    consumer = Consumer({"bootstrap.servers": address, "group.id": topic,
-                         "enable.auto.commit": False, "fetch.queue.backoff.ms": 10})
+    consumer: Any = Consumer({"bootstrap.servers": address, "group.id": topic,
+                              "enable.auto.commit": False, "fetch.queue.backoff.ms": 10})
     consumer.assign([TopicPartition(topic, number, 0)
                      for number in consumer.list_topics(topic, PATIENCE).topics[topic].partitions])
     size = sum(len(consumer.poll(PATIENCE).value()) for _ in range(records))

@@ -86,10 +86,7 @@ class Served(Kernel):
 
 
 class LocalKafka(Kafka):
-    """Its groups do not wait for more members, as is usual in a test suite.
-
-    A member of a new share group gets its partition with its second heartbeat, so that comes soon.
-    """
+    """A member of a new share group gets its partition with a later heartbeat, which comes soon."""
     address = LOOPBACK
 
     def __init__(self) -> None:
@@ -97,8 +94,7 @@ class LocalKafka(Kafka):
             self.port, self.controller_port, self.tls_port = (
                 stack.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1]
                 for _ in range(3))
-        super().__init__(more={"group.initial.rebalance.delay.ms": 0,
-                               "group.share.min.heartbeat.interval.ms": 500,
+        super().__init__(more={"group.share.min.heartbeat.interval.ms": 500,
                                "group.share.heartbeat.interval.ms": 500})
 
 
@@ -117,7 +113,7 @@ class Subject:
     """A running broker in one row. The stack is closed after the row's last round.
 
     Each run may write "room" bytes. The sizes of prepared topics are divided by "shrink". A client
-    may warm up for "warm_up" seconds. Without "keeps_topics", closing the stack deletes them.
+    may warm up for "warm_up" seconds.
     """
     name: str
     server: Server
@@ -125,7 +121,6 @@ class Subject:
     room: int
     shrink: int
     warm_up: float = 0
-    keeps_topics: bool = True
 
     def create(self, partitions: int) -> str:
         more: dict[str, int | str] = {}
@@ -140,7 +135,7 @@ class Subject:
         if self.name == FLOOR:
             return str(partitions)
         name = self.create(partitions)
-        if self.server.outlives_rows or not self.keeps_topics:
+        if self.server.outlives_rows:
             self.stack.callback(delete_topic, self.server, name)
         return name
 

@@ -27,8 +27,7 @@ def by_partitions(title: str, row: str, figure: str) -> list[Line]:
 
 # The loads of the clusters, by the names of their rows
 LOADS = {"lone": "lone writer", "lone-tls": "lone writer, TLS", "lone-apart": "lone writer, apart",
-         "500": "500/s", "500-apart": "500/s, apart", "2000": "2,000/s",
-         "2000-apart": "2,000/s, apart", "full-3": "full speed, 3 partitions",
+         "2000": "2,000/s", "full-3": "full speed, 3 partitions",
          "full-100": "full speed, 100 partitions"}
 LIGHT_LOADS = [name for name in LOADS if not name.startswith("full")]
 
@@ -51,11 +50,10 @@ TABLES = {
     "cluster-failover": ("Longest pause, ms", [
         ("Planned stop", "cluster-stop", "max_us"), ("Kill", "cluster-kill", "max_us")]),
     "produce": ("Thousand records/s", [
-        *by_partitions("", "full", SPEED), ("confluent-kafka", "confluent-produce", SPEED),
-        ("TLS, 100 partitions", "tls-produce", SPEED)]),
+        *by_partitions("", "full", SPEED), ("TLS, 100 partitions", "tls-produce", SPEED)]),
     "consume": ("Thousand records/s", [
         ("Fetch, 64 MiB", "fetch-64", SPEED), ("Fetch, 512 MiB", "fetch-512", SPEED),
-        ("confluent-kafka", "confluent-consume", SPEED), ("TLS, 64 MiB", "tls-fetch", SPEED)]),
+        ("TLS, 64 MiB", "tls-fetch", SPEED)]),
     "latency": ("Milliseconds", [
         *by_partitions("Median, ", "paced", "p50_us"), *by_partitions("p99, ", "paced", "p99_us"),
         ("Maximum during a deletion", "deletion", "max_us")]),
@@ -64,8 +62,8 @@ TABLES = {
         *by_partitions("µs per record at full speed, ", "full", "cpu_us"),
         *by_partitions("Bytes written per byte at 10,000/s, ", "paced", "bytes_per_byte")]),
     "start": ("Measurement", [
-        ("Start to the first record, s", "start", "seconds"), ("Idle memory, MiB", "start", "mib"),
-        ("A new group's first record, s", "group", "seconds")]),
+        ("Start to the first record, s", "start", "seconds"),
+        ("Idle memory, MiB", "start", "mib")]),
 }
 
 
@@ -142,6 +140,8 @@ def conditions(results: Results, names_rows: bool = True) -> str:
     counts = " or ".join(map(str, sorted({len(rounds) for rounds in results.rows.values()})))
     text = ("Measured at commit {commit}, on {host} with Linux {linux} and {file system}. Kafka is "
             "{kafka}, and confluent-kafka is {confluent}. ").format_map(results.conditions)
+    if kcat := results.conditions.get("kcat"):
+        text += f"kcat is {kcat}. "
     if delay := results.conditions.get("delay"):
         text += f"Links are delayed by {delay}. "
     paragraphs = f"{text}Rounds per figure: {counts}.", *results.warnings(names_rows)

@@ -2,22 +2,19 @@
 """The rows of "make bench". Each function here prepares a subject's topics, and returns its run."""
 import contextlib
 import dataclasses
-import json
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
 import floors
 import programs
-from bench_lib import TOP, call
+from bench_lib import call
 from clusters import NODES, kill
 from failovers import failover, terminate
 from java_clients import java_produce, java_share
 from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Served, Subject, memory_mib
-from timed.clients import (LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in_ms, run_light,
-                           run_marked)
+from timed.clients import LIGHT, RATE, VALUE_BYTES, Meter, first_round, lead_in_ms, run_light
 from timed.results import Figures
 from timed.rounds import Run
 from timed.servers import CERTIFICATE, Server
@@ -26,7 +23,6 @@ from timed.usage import wait_until_idle, write_back
 from timing import beside_deletion, throughput
 from wire import MIB, MIB_RECORDS, SMALL_BYTES, Fetcher, Writer, connect, fill_batches
 
-CONFLUENT_PARTITIONS = 6
 # These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
 SMALL_MIB, LARGE_MIB = 64, 512
 JOURNAL_MIB = 256
@@ -141,33 +137,6 @@ def fetch(mib: int, subject: Subject, tls: bool = False, partitions: int = 1,
     return run
 
 
-def confluent(server: Server, verb: str, topic: str, *numbers: int) -> Figures:
-    meter, output = run_marked(server, [
-        sys.executable, f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(), topic,
-        *map(str, numbers)])
-    return meter.add_to(json.loads(output))
-
-
-def confluent_produce(subject: Subject) -> Run:
-    topic = subject.topic(CONFLUENT_PARTITIONS)
-    fill(subject, topic, CONFLUENT_PARTITIONS, MIB)
-    return lambda seconds: confluent(subject.server, "produce", topic, round(seconds * 1000),
-                                     subject.room // VALUE_BYTES)
-
-
-def confluent_consume(subject: Subject) -> Run:
-    topic = subject.topic(CONFLUENT_PARTITIONS)
-    records = fill(subject, topic, CONFLUENT_PARTITIONS, LARGE_MIB * MIB)
-    return lambda _: confluent(subject.server, "consume", topic, records)
-
-
-def new_group(subject: Subject) -> Run:
-    topic = subject.topic(1)
-    with contextlib.closing(connect(subject.server)) as link:
-        Writer(link, topic)
-    return lambda _: confluent(subject.server, "join", topic)
-
-
 def deletion(subject: Subject) -> Run:
     def run(seconds: float) -> Figures:
         topic = subject.create(1)
@@ -202,7 +171,8 @@ class Row:
 
     A cluster's floor takes the same load as the brokers, and its TLS is that between the nodes.
     A profile shows the time for each "unit", if there is one. kbroker-serve gets the "options".
-    Rows that have "shares_broker" and the same options use one kbroker-serve, and must write little.
+    Rows with "shares_broker" and the same options use one kbroker-serve, and must write little.
+    An extra row runs only if --row chooses it.
     """
     name: str
     seconds: float
@@ -217,6 +187,7 @@ class Row:
     unit: str = "record"
     options: tuple[str, ...] = ()
     shares_broker: bool = False
+    is_extra: bool = False
 
     @property
     def is_cluster(self) -> bool:
@@ -233,53 +204,49 @@ class Row:
 PAIR = SERVE, KAFKA
 
 
-def full(partitions: int, seconds: float) -> Row:
-    return Row(f"full-{partitions}", seconds, (*PAIR, TEMPORARY, SYNCED, FLOOR),
-               partial(keyed, partitions), floors.disk)
+def full(partitions: int, *more: str) -> Row:
+    return Row(f"full-{partitions}", 1.5, (*PAIR, *more), partial(keyed, partitions), floors.disk)
 
 
-def paced(partitions: int, seconds: float, *more: str) -> Row:
-    return Row(f"paced-{partitions}", seconds, (*PAIR, FLOOR, *more),
-               partial(keyed, partitions, rate=RATE), floors.synced_file, rate=RATE)
+def paced(partitions: int) -> Row:
+    return Row(f"paced-{partitions}", 2, (*PAIR, FLOOR), partial(keyed, partitions, rate=RATE),
+               floors.synced_file, rate=RATE)
 
 
-def near_and_apart(name: str, seconds: float, prepare: Prepare,
-                   subjects: tuple[str, ...], rate: int = 0) -> list[Row]:
-    return [Row(f"cluster-{name}{'-apart' * is_apart}", seconds, (*subjects, FLOOR), prepare,
-                rate=rate, is_apart=is_apart) for is_apart in (False, True)]
+def fetching(name: str, prepare: Prepare, *more: str) -> Row:
+    return Row(f"fetch-{name}", 1, (*PAIR, *more), prepare, floors.copy, grows_journal=False)
 
 
-ALL = *PAIR, ASYNC, SYNCED
+def extra(row: Row) -> Row:
+    return dataclasses.replace(row, is_extra=True)
+
+
 # The failovers are the last rows of the clusters, because a Kafka node that restarts is cold. The
 # starts come before the single Kafka that stays. TLS comes last, since Java then compiles again.
 ROWS = [
-    *near_and_apart("2000", 1.5, partial(replicated, NODES, rate=2000), ALL, 2000),
-    *near_and_apart("500", 2, partial(replicated, NODES, rate=500), PAIR, 500),
-    *near_and_apart("lone", 1, lone_writer, ALL),
+    Row("cluster-2000", 1.5, (*PAIR, ASYNC, FLOOR), partial(replicated, NODES, rate=2000),
+        rate=2000),
+    Row("cluster-lone", 1, (*PAIR, ASYNC, SYNCED, FLOOR), lone_writer),
+    Row("cluster-lone-apart", 1, (*PAIR, FLOOR), lone_writer, is_apart=True),
     Row("cluster-lone-tls", 1, (SERVE, FLOOR), lone_writer, tls=True),
-    Row("cluster-full-3", 1.5, (*ALL, FLOOR), partial(replicated, NODES)),
-    Row("cluster-full-100", 1.5, (*PAIR, SYNCED, FLOOR), partial(replicated, 100)),
+    Row("cluster-full-3", 1.5, (*PAIR, SYNCED, FLOOR), partial(replicated, NODES)),
+    Row("cluster-full-100", 1.5, (*PAIR, SYNCED), partial(replicated, 100)),
     Row("cluster-idle", 5, PAIR, idle, warms_up=False, grows_journal=False, unit="second"),
     *(Row(f"cluster-{name}", 1, PAIR, partial(failover, end), warms_up=False,
           grows_journal=False, unit="") for name, end in (("stop", terminate), ("kill", kill))),
-    Row("start", 2, (*PAIR, TEMPORARY), None, warms_up=False),
-    full(1, 1.5),
-    full(100, 2),
-    paced(1, 2, TEMPORARY, SYNCED),
-    paced(100, 3),
-    paced(1000, 3),
-    full(1000, 2),
+    Row("start", 2, PAIR, None, warms_up=False),
+    full(1, FLOOR),
+    full(100),
+    paced(1),
+    *map(extra, (paced(100), paced(1000), full(1000))),
     Row("full-small", 1, PAIR, small_records),
-    *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy, grows_journal=False)
-      for mib in (SMALL_MIB, LARGE_MIB)),
-    *(Row(f"fetch-{count}k", 1, PAIR, partial(fetch, LARGE_MIB, partitions=6, batch_records=count),
-          grows_journal=False) for count in (16, 1)),
+    extra(fetching(str(SMALL_MIB), partial(fetch, SMALL_MIB), FLOOR)),
+    fetching(str(LARGE_MIB), partial(fetch, LARGE_MIB), FLOOR),
+    *(fetching(f"{count}k", partial(fetch, LARGE_MIB, partitions=6, batch_records=count))
+      for count in (16, 1)),
     Row("java-produce", 1.5, PAIR, partial(java_produce, VALUE_BYTES)),
-    Row("java-produce-small", 1, PAIR, partial(java_produce, SMALL_BYTES)),
+    extra(Row("java-produce-small", 1, PAIR, partial(java_produce, SMALL_BYTES))),
     Row("java-share", 1, PAIR, java_share, grows_journal=False),
-    Row("confluent-produce", 1.5, (*PAIR, SYNCED), confluent_produce),
-    Row("confluent-consume", 1, PAIR, confluent_consume, grows_journal=False),
-    Row("group", 1, (*PAIR, TEMPORARY), new_group, grows_journal=False),
     Row("deletion", 1, (*PAIR, FLOOR), deletion, floors.deletion, warms_up=False),
     Row("backup", 1, (SERVE, FLOOR), programs.backup, floors.file_copy, warms_up=False,
         grows_journal=False, options=programs.BACKUP_OPTIONS),
@@ -290,7 +257,7 @@ ROWS = [
     Row("produce-json", 1, PAIR, partial(programs.produce, as_json=True), shares_broker=True),
     Row("consume", 1, PAIR, programs.consume, grows_journal=False, shares_broker=True),
     Row("busy", 1, (SERVE,), beside_busy_program, shares_broker=True),
-    Row("tls-produce", 1, PAIR, partial(keyed, 100, tls=True), tls=True),
+    extra(Row("tls-produce", 1, PAIR, partial(keyed, 100, tls=True), tls=True)),
     Row("tls-fetch", 1, PAIR, partial(fetch, SMALL_MIB, tls=True), tls=True, grows_journal=False),
 ]
 # Java compiles a method after a number of calls, so small requests warm Kafka up soonest.
