@@ -29,6 +29,7 @@
 
 #include "auth/token.h"
 #include "broker/cluster.h"
+#include "kbr_hostfile.h"
 #include "kbr_timer.h"
 #include "kbr_unaligned.h"
 #include "server/server.h"
@@ -1115,6 +1116,7 @@ static struct kbr_conn *kbr_conn_alloc(struct kbr_listener *listener, struct soc
 	conn->server = listener->server;
 	conn->listener = listener;
 	conn->sock = sock;
+	conn->by_host = !client && hostfile_can_send(sock->sk);
 	conn->peer_id = -1;
 	conn->user_until = KTIME_MAX;
 	conn->created = jiffies;

@@ -4,6 +4,9 @@
  * between them are sent from the page cache without a copy, unless they are small. Pages that are
  * not cached are first read by the connection's work, without a lock. conn.c
  * decides which response is next.
+ *
+ * If a segment is truncated before its batches have been sent, the connection fails, because the
+ * response has promised bytes that are gone.
  */
 #include <linux/bvec.h>
 #include <linux/mm.h>
@@ -13,6 +16,7 @@
 #include "base/buffer_cache.h"
 #include "kbr_socket.h"
 #include "server/server.h"
+#include "storage/log_host.h"
 
 /* Page fragments passed to the socket in one call */
 #define KBR_SEND_PAGES		31
@@ -46,8 +50,8 @@ static int kbr_conn_send_bytes(struct kbr_conn *conn, const void *buf, size_t le
 }
 
 /* Send file data through a bounce buffer, for files whose pages cannot be taken from the page cache. */
-static int kbr_conn_send_copy(struct kbr_conn *conn, struct kbr_file *file, loff_t pos, size_t len,
-			      bool more)
+static int kbr_conn_send_copy(struct kbr_conn *conn, const struct kbr_log_slice *slice, loff_t pos,
+			      size_t len, bool more)
 {
 	size_t piece = min_t(size_t, len, KBR_SEND_PIECE);
 	void *buf = kvmalloc(piece, GFP_KERNEL);
@@ -55,24 +59,48 @@ static int kbr_conn_send_copy(struct kbr_conn *conn, struct kbr_file *file, loff
 
 	if (!buf)
 		return -ENOMEM;
-	ret = kbr_file_read(file, buf, piece, pos);
-	if (ret > 0)
-		ret = kbr_conn_send_bytes(conn, buf, ret, more || ret < len);
-	else if (!ret)
+	ret = kbr_file_read(slice->file, buf, piece, pos);
+	if (!ret || kbr_log_slice_is_cut(slice))
 		ret = -EIO;
+	else if (ret > 0)
+		ret = kbr_conn_send_bytes(conn, buf, ret, more || ret < len);
 	kvfree(buf);
 	return ret;
 }
 
-/* Send as much of a file range as is in the page cache, reading its beginning first if necessary. */
-static int kbr_conn_send_file(struct kbr_conn *conn, struct kbr_file *file, loff_t pos, size_t len,
-			      bool more)
+void kbr_conn_read_ahead(const struct kbr_conn *conn, struct kbr_file *file, loff_t pos,
+			 size_t len)
 {
+	if (!conn->by_host || !kbr_host_has(file, pos, len))
+		kbr_file_read_ahead(file, pos, len);
+}
+
+/* Have the host send a part of @slice. Returns 0 if it cannot. */
+static int kbr_conn_send_by_host(struct kbr_conn *conn, const struct kbr_log_slice *slice,
+				 loff_t pos, size_t len)
+{
+	int ret = -ENOTCONN;
+
+	mutex_lock(&conn->sock_lock);
+	if (conn->sock)
+		ret = kbr_host_send(slice, conn->sock->sk, pos, len);
+	mutex_unlock(&conn->sock_lock);
+	return kbr_conn_sent(conn, ret);
+}
+
+/* Send as much of a file range as is in the page cache, reading its beginning first if necessary. */
+static int kbr_conn_send_file(struct kbr_conn *conn, const struct kbr_log_slice *slice, loff_t pos,
+			      size_t len, bool more)
+{
+	struct kbr_file *file = slice->file;
 	struct bio_vec vecs[KBR_SEND_PAGES];
 	unsigned int i, count;
 	size_t bytes = 0;
 	ssize_t ret;
 
+	ret = conn->by_host ? kbr_conn_send_by_host(conn, slice, pos, len) : 0;
+	if (ret)
+		return ret;
 	count = kbr_file_get_pages(file, pos, len, vecs, ARRAY_SIZE(vecs));
 	if (!count) {
 		ret = kbr_file_fill_cache(file, pos, min_t(size_t, len, KBR_SEND_PIECE));
@@ -81,12 +109,14 @@ static int kbr_conn_send_file(struct kbr_conn *conn, struct kbr_file *file, loff
 		count = kbr_file_get_pages(file, pos, len, vecs, ARRAY_SIZE(vecs));
 	}
 	if (!count)
-		return kbr_conn_send_copy(conn, file, pos, len, more);
+		return kbr_conn_send_copy(conn, slice, pos, len, more);
 	for (i = 0; i < count; i++)
 		bytes += vecs[i].bv_len;
 	ret = -ENOTCONN;
 	mutex_lock(&conn->sock_lock);
-	if (conn->sock)
+	if (kbr_log_slice_is_cut(slice))
+		ret = -EIO;
+	else if (conn->sock)
 		ret = kbr_send_pages(conn->sock, vecs, count, bytes,
 				     MSG_DONTWAIT | MSG_NOSIGNAL |
 				     (more || bytes < len ? MSG_MORE : 0));
@@ -124,7 +154,8 @@ static int kbr_conn_send_gathered(struct kbr_conn *conn, struct kbr_request *req
 		if (!kbr_reply_gathers(req, i, at, KBR_SEND_GATHER - len))
 			return kbr_conn_send_bytes(conn, buf, len, more || i < req->slices_count);
 		slice = &req->slices[i].slice;
-		if (kbr_file_read(slice->file, buf + len, slice->len, slice->pos) != slice->len)
+		if (kbr_file_read(slice->file, buf + len, slice->len, slice->pos) != slice->len ||
+		    kbr_log_slice_is_cut(slice))
 			return -EIO;
 		len += slice->len;
 	}
@@ -156,7 +187,7 @@ static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bo
 	pos = slice->pos + conn->slice_sent;
 	len = slice->len - conn->slice_sent;
 	more |= left > 1 || until < req->reply.len;
-	return likely(slice->seg) ? kbr_conn_send_file(conn, slice->file, pos, len, more) :
+	return likely(slice->seg) ? kbr_conn_send_file(conn, slice, pos, len, more) :
 	       kbr_conn_send_bytes(conn, kbr_tier_memory(slice).iov_base + pos, len, more);
 }
 
@@ -176,7 +207,7 @@ static void kbr_conn_advance(struct kbr_conn *conn, const struct kbr_request *re
 		if (conn->slice_sent < slice->len)
 			return;
 		len = conn->slice_sent - slice->len;
-		kbr_file_read_ahead(slice->file, slice->pos + slice->len,
+		kbr_conn_read_ahead(conn, slice->file, slice->pos + slice->len,
 				    req->slices[conn->slice].ahead);
 		conn->slice++;
 		conn->slice_sent = 0;

@@ -242,6 +242,7 @@ struct kbr_permits {
  * @state_change: the socket's original callback
  * @write_space: the socket's original callback
  * @tls: TLS state, or NULL for a plaintext connection
+ * @by_host: the host of a user-mode kernel can send records to it; never changes
  * @unix_client: the client's identity at a listener with unix-users, else NULL; never changes
  * @flags: KBR_CONN_* bits
  * @state: enum kbr_conn_state (READ_ONCE elsewhere)
@@ -316,6 +317,7 @@ struct kbr_conn {
 	void (*state_change)(struct sock *sk);
 	void (*write_space)(struct sock *sk);
 	struct kbr_conn_tls *tls;
+	bool by_host;
 	struct kbr_unix_client *unix_client;
 	unsigned long flags;
 	enum kbr_conn_state state;
@@ -540,6 +542,9 @@ bool kbr_tls_has_said_goodbye(struct socket *sock);
 struct kbr_conn_tls *kbr_conn_tls_alloc(const struct kbr_tls_client *client);
 
 /* send.c */
+/** kbr_conn_read_ahead() - start reading a range for @conn, unless the host can send it */
+void kbr_conn_read_ahead(const struct kbr_conn *conn, struct kbr_file *file, loff_t pos,
+			 size_t len);
 /**
  * kbr_conn_send_reply() - continue sending the reply to the oldest request
  * @more: another reply follows at once

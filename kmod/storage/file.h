@@ -19,6 +19,7 @@
 #include "kbr_uio.h"
 
 struct bio_vec;
+struct file;
 struct kbr_dir;
 struct kbr_file;
 
@@ -133,6 +134,8 @@ bool kbr_dir_same(struct kbr_dir *a, struct kbr_dir *b);
 /* Thin calls of the operations; see struct kbr_file_ops. */
 int kbr_file_open(struct kbr_dir *dir, const char *path, unsigned int flags, struct kbr_file **file);
 void kbr_file_close(struct kbr_file *file);
+/** kbr_file_vfs() - the file system's own open file; NULL for the RAM disk */
+struct file *kbr_file_vfs(struct kbr_file *file);
 /** kbr_file_read() - returns bytes read, short only at the end of the file */
 ssize_t kbr_file_read(struct kbr_file *file, void *buf, size_t len, loff_t pos);
 /** kbr_file_read_iter() - copy from the page cache straight to @to (user memory or a pipe); the read may be short */
@@ -172,6 +175,12 @@ s64 kbr_file_mtime_ms(struct kbr_file *file);
 /** kbr_file_set_mtime() - backdate the last write; a failure or a crash leaves the later time */
 void kbr_file_set_mtime(struct kbr_file *file, s64 ms);
 int kbr_file_truncate(struct kbr_file *file, loff_t size);
+/**
+ * kbr_file_unshare() - take the folio at @pos out of the cache if a socket seems to have it
+ *
+ * A truncation to @pos would clear the rest of that folio, and the next append would fill it.
+ */
+void kbr_file_unshare(struct kbr_file *file, loff_t pos);
 /** kbr_file_shorten() - like kbr_file_truncate(), but the file's mtime is @mtime_ms afterwards */
 int kbr_file_shorten(struct kbr_file *file, loff_t size, s64 mtime_ms);
 /** kbr_file_start_sync() - begin to write a range back, so that a later sync has less to do */

@@ -28,6 +28,8 @@ struct kbr_segment;
  * @index: the .index file, NULL until used (set once, by cmpxchg)
  * @time: the .timeindex file, opened and set like @index
  * @used: jiffies of the last use (READ_ONCE, WRITE_ONCE)
+ * @cuts: counts the truncations of @log (release/acquire; written under log->lock)
+ * @cut_pos: the lowest position of any of them (READ_ONCE; written before @cuts)
  */
 struct kbr_files {
 	refcount_t ref;
@@ -38,6 +40,8 @@ struct kbr_files {
 	struct kbr_file *index;
 	struct kbr_file *time;
 	unsigned long used;
+	u32 cuts;
+	u32 cut_pos;
 };
 
 struct kbr_file_cache *kbr_file_cache_create(unsigned int max);

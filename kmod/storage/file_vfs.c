@@ -23,6 +23,7 @@
  * after an error), the result is a storage error, since -EROFS has another
  * meaning in the layers above. An exceeded quota is -ENOSPC.
  */
+#include <linux/backing-dev.h>
 #include <linux/blkdev.h>
 #include <linux/bvec.h>
 #include <linux/buffer_head.h>
@@ -891,6 +892,30 @@ bool kbr_dir_overwrite_helps(struct kbr_dir *dir)
 	return KBR_EXT4_HAS_SMALL_FOLIOS && dir->ops == &kbr_vfs_ops &&
 	       kbr_vfs_dir(dir)->group == KBR_VFS_GROUP_EXT4 &&
 	       kbr_vfs_dir(dir)->path.dentry->d_sb->s_blocksize == PAGE_SIZE;
+}
+
+struct file *kbr_file_vfs(struct kbr_file *f)
+{
+	return f->ops == &kbr_vfs_ops ? kbr_vfs_file(f)->filp : NULL;
+}
+
+void kbr_file_unshare(struct kbr_file *f, loff_t pos)
+{
+	struct file *filp = kbr_file_vfs(f);
+	struct folio *folio;
+	bool shared;
+
+	/* In a memory file system, and after a failed write-back, the cache has the only copy. */
+	if (!filp || !mapping_can_writeback(filp->f_mapping) || kbr_vfs_has_failed(f))
+		return;
+	kbr_vfs_set_tail(kbr_vfs_file(f), NULL);
+	folio = kbr_filemap_get_folio(filp->f_mapping, pos >> PAGE_SHIFT);
+	if (!folio)
+		return;
+	shared = folio_ref_count(folio) > 1 + folio_nr_pages(folio) + folio_test_private(folio);
+	folio_put(folio);
+	if (shared && !filemap_write_and_wait_range(filp->f_mapping, pos, pos))
+		invalidate_inode_pages2_range(filp->f_mapping, pos >> PAGE_SHIFT, pos >> PAGE_SHIFT);
 }
 
 dev_t kbr_dir_device(struct kbr_dir *d, const char **fstype)

@@ -805,6 +805,7 @@ int kbr_log_leave_journal_many(struct kbr_log **logs, unsigned int count, bool i
  * @file_pos: file position of a batch
  * @generation: kbr_log.generation when the hint was set
  * @hint: @base, @batch, @file_pos and @generation are set
+ * @by_host: the reader has the host send its slices (log_host.h); it sets this itself
  *
  * The hint lets a sequential reader go on without the index. It is checked
  * against @offset and the log, and not used when stale.
@@ -816,6 +817,7 @@ struct kbr_log_pos {
 	u32 file_pos;
 	u32 generation;
 	bool hint;
+	bool by_host;
 };
 
 /**
@@ -828,6 +830,7 @@ struct kbr_log_pos {
  * @next: offset after the last batch
  * @next_pos: a reader's place after it
  * @end: the end of its segment
+ * @cuts: kbr_segment.cuts when it was mapped
  */
 struct kbr_log_slice {
 	struct kbr_file *file;
@@ -838,7 +841,11 @@ struct kbr_log_slice {
 	s64 next;
 	struct kbr_log_pos next_pos;
 	struct kbr_log_border end;
+	u32 cuts;
 };
+
+/** kbr_log_slice_is_cut() - may the bytes that were just read from @slice be newer than it is? */
+bool kbr_log_slice_is_cut(const struct kbr_log_slice *slice);
 
 /**
  * kbr_log_map() - find whole batches to read, up to the first with a damaged header

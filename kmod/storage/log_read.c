@@ -14,11 +14,13 @@
 #include <linux/err.h>
 #include <linux/kernel.h>
 #include <linux/sched.h>
+#include <linux/slab.h>
 
 #include "base/limits.h"
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
 #include "kbr_compat.h"
+#include "storage/log_host.h"
 #include "storage/log_internal.h"
 
 /* The most headers to read for one slice when no border or index entry helps */
@@ -345,6 +347,8 @@ static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s
 			kbr_segment_put(r.seg);
 			return err;
 		}
+		/* Pairs with the release in kbr_segment_cut(). */
+		slice->cuts = smp_load_acquire(&r.files->cuts);
 		r.size = kbr_segment_size(r.seg);
 		if (READ_ONCE(log->token))
 			limit = kbr_read_limit_to_safe(&r, limit);
@@ -388,7 +392,8 @@ static int kbr_log_find(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 }
 
 /* Shorten @slice to its whole batches with right headers within @len bytes. Fails without any. */
-static int kbr_slice_check(struct kbr_log *log, s64 offset, struct kbr_log_slice *slice, size_t len)
+static int kbr_slice_check(struct kbr_log *log, s64 offset, struct kbr_log_slice *slice, size_t len,
+			   struct kbr_host_window *window)
 {
 	struct kbr_batch batch __uninitialized;
 	struct kbr_log_border at = { .pos = slice->pos };
@@ -414,7 +419,8 @@ static int kbr_slice_check(struct kbr_log *log, s64 offset, struct kbr_log_slice
 		at.pos += batch.size;
 		if (at.pos == slice->pos + slice->len)
 			return 0;
-		if (kbr_segment_header(slice->file, at.pos, end, &batch))
+		if (window ? kbr_host_next_header(window, slice->file, at.pos, end, &batch) :
+			     kbr_segment_header(slice->file, at.pos, end, &batch))
 			break;
 		cond_resched();
 	}
@@ -430,16 +436,30 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 		struct kbr_log_slice *slice)
 {
 	int ret = kbr_log_find(log, pos, limit, max, slice);
+	struct kbr_host_window window = { };
+	bool on_host;
 
 	if (ret <= 0)
 		return ret;
+	on_host = pos->by_host && kbr_host_window_open(&window, slice);
 	/* Otherwise the check would wait for the disk at each header. */
-	if (min(max, slice->len) > PAGE_SIZE)
+	if (!on_host && min(max, slice->len) > PAGE_SIZE)
 		kbr_file_read_ahead(slice->file, slice->pos, slice->len);
-	ret = kbr_slice_check(log, pos->offset, slice, slice->len);
+	ret = kbr_slice_check(log, pos->offset, slice, slice->len, on_host ? &window : NULL);
+	if (on_host)
+		kfree(window.buf);
 	if (ret)
 		kbr_log_unmap(slice);
 	return ret ?: 1;
+}
+
+bool kbr_log_slice_is_cut(const struct kbr_log_slice *slice)
+{
+	/* The file is truncated after the count has changed, in kbr_segment_cut(). */
+	smp_rmb();
+	/* Pairs with the release there. */
+	return slice->seg && smp_load_acquire(&slice->files->cuts) != slice->cuts &&
+	       slice->pos + slice->len > READ_ONCE(slice->files->cut_pos);
 }
 
 void kbr_log_unmap(struct kbr_log_slice *slice)
@@ -483,7 +503,7 @@ static ssize_t kbr_log_copy(struct kbr_log *log, s64 offset, struct kbr_log_slic
 	}
 	iov_iter_reexpand(to, iov_iter_count(to) + rest);
 	/* The check follows the copy, so that it does not disturb the file's readahead. */
-	err = got ? kbr_slice_check(log, offset, slice, got) : -EBADMSG;
+	err = got ? kbr_slice_check(log, offset, slice, got, NULL) : -EBADMSG;
 	iov_iter_revert(to, err ? got : got - slice->len);
 	if (err)
 		return ret < 0 ? ret : err;

@@ -548,6 +548,10 @@ int kbr_segment_cut(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u3
 	lockdep_assert_held(&log->lock);
 	if (IS_ERR(files))
 		return PTR_ERR(files);
+	WRITE_ONCE(files->cut_pos, files->cuts ? min(files->cut_pos, pos) : pos);
+	/* Pairs with the acquires in log_read.c. The segment has its new size already. */
+	smp_store_release(&files->cuts, files->cuts + 1);
+	kbr_file_unshare(files->log, pos);
 	/* Truncate the log first: an index that points beyond the log's end is detected, but excess records are not. */
 	err = kbr_file_shorten(files->log, pos, kbr_file_mtime_ms(files->log));
 	seg->written_s = 0;

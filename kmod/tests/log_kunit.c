@@ -252,6 +252,28 @@ static void log_truncates(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 30LL);
 }
 
+/* A response that is half sent must not go on with the batches that have replaced its own. */
+static void log_truncates_under_a_slice(struct kunit *test)
+{
+	struct kbr_log_pos pos = { .offset = 0 };
+	struct kbr_log_slice before, below, after;
+	struct fix *fix = test->priv;
+
+	log_fill(test, 3, 100);
+	KUNIT_ASSERT_EQ(test, kbr_log_map(&fix->log, &pos, S64_MAX, 3000, &before), 1);
+	KUNIT_ASSERT_EQ(test, kbr_log_map(&fix->log, &pos, 10, 3000, &below), 1);
+	KUNIT_EXPECT_FALSE(test, kbr_log_slice_is_cut(&before));
+	KUNIT_EXPECT_EQ(test, kbr_log_truncate(&fix->log, 10), 0);
+	log_fill(test, 2, 100);
+	KUNIT_EXPECT_TRUE(test, kbr_log_slice_is_cut(&before));
+	KUNIT_EXPECT_FALSE(test, kbr_log_slice_is_cut(&below));
+	kbr_log_unmap(&before);
+	kbr_log_unmap(&below);
+	KUNIT_ASSERT_EQ(test, kbr_log_map(&fix->log, &pos, S64_MAX, 3000, &after), 1);
+	KUNIT_EXPECT_FALSE(test, kbr_log_slice_is_cut(&after));
+	kbr_log_unmap(&after);
+}
+
 static void log_delete_records(struct kunit *test)
 {
 	struct fix *fix = test->priv;
@@ -912,6 +934,7 @@ static struct kunit_case log_cases[] = {
 	KUNIT_CASE(log_reads_inside_batches),
 	KUNIT_CASE(log_reads_below_limit),
 	KUNIT_CASE(log_truncates),
+	KUNIT_CASE(log_truncates_under_a_slice),
 	KUNIT_CASE(log_delete_records),
 	KUNIT_CASE(log_retains_by_time),
 	KUNIT_CASE(log_ages_from_arrival),

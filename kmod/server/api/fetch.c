@@ -188,6 +188,7 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 	if (answer->left <= 0 && (req->slices_bytes || state->owes))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
 	fp->pos.offset = fp->offset;
+	fp->pos.by_host = req->conn->by_host;
 	if (kbr_fetch_is_replica(req))
 		ret = kbr_fetch_map_replica(req, fp, max, slice);
 	else if (fp->diverges || kbr_fetch_elsewhere(state, fp))
@@ -518,7 +519,8 @@ static void kbr_fetch_read_ahead(struct kbr_request *req)
 	list_for_each_entry(fp, &state->parts->due, due) {
 		if (!fp->served)
 			continue;
-		kbr_file_read_ahead(reply->slice.file, reply->slice.pos, reply->slice.len);
+		kbr_conn_read_ahead(req->conn, reply->slice.file, reply->slice.pos,
+				    reply->slice.len);
 		ahead = clamp_t(s64, fp->max_bytes, reply->slice.len, 2 * reply->slice.len) + KBR_BATCH_HEADER_LEN;
 		if (reply->slice.next < fp->now.hw && (u64)ahead * behind <= room)
 			reply->ahead = ahead;
