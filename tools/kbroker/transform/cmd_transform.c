@@ -30,7 +30,7 @@ static const struct kb_opt transform_opts[] = {
 	{ "compression", 'z', "none|gzip|snappy|lz4|zstd", "compress the output (default: none)" },
 	{ "batch-records", 0, "N", "maximum number of records in a batch (default: 1000000)" },
 	{ "batch-bytes", 0, "BYTES", "the size at which a batch is full (default: up to 16M)" },
-	{ "linger", 0, "TIME", "how long a batch waits for more records (default: 5ms)" },
+	{ "linger", 0, "TIME", "how long a batch waits for more records (default: 0)" },
 	{ "idle", 0, "TIME", "exit after being idle for this long" },
 	{ 0 }
 };
@@ -132,7 +132,6 @@ static int cmd_transform(int argc, char **argv)
 		.allow_stderr = kb_opt_has("allow-stderr"),
 		.hold = kb_opt_has("hold"),
 		.batch_records = 1000000,
-		.linger_ms = 5,
 		.timeout_ms = 30000,
 	};
 	struct kb_circuit circuit;
