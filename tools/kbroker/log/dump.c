@@ -12,6 +12,7 @@
 
 #include "backup/browse.h"
 #include "base/base64.h"
+#include "cli/bulk_output.h"
 #include "codec/proto/group_record.h"
 #include "codec/share_state.h"
 #include "kbroker.h"
@@ -765,6 +766,7 @@ int kb_log_dump(int argc, char **argv)
 	if (ret != KB_OK)
 		return ret;
 	d.records = d.records || d.format;
+	kb_bulk_output_begin();
 	kb_json_init(&d.js, stdout, true);
 	if (kb.json)
 		kb_json_array(&d.js, NULL);

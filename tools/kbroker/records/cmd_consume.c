@@ -36,7 +36,7 @@
 
 #define READ_BYTES	(1u << 20)
 #define EVENTS_MAX	64
-/* how often to check for new partitions */
+/* how often to check for new partitions, and to flush the output */
 #define LOOK_MS		1000
 
 /**
@@ -556,7 +556,7 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 		src->next = rec.offset + 1;
 		src->mark = kbl_mark_of(batch);
 		taken = take_record(c, src, &rec);
-		if (taken != KB_OK || c->printer.left <= 0 || ferror(stdout))
+		if (taken != KB_OK || c->printer.left <= 0 || ferror_unlocked(stdout))
 			break;
 	}
 	kb_walk_end(&c->walk);
@@ -816,7 +816,7 @@ static bool read_sources(struct consume *c, int *ret)
 	for (i = 0; i < c->count && c->printer.left > 0 && *ret == KB_OK; i++) {
 		struct source *src = &c->sources[i];
 
-		if (src->done || !src->ready || c->link.away)
+		if (src->done || !src->ready || c->link.away || kb_interrupted())
 			continue;
 		any = true;
 		*ret = src->in_past ? read_past(c, src) : read_source(c, src);
@@ -841,6 +841,14 @@ static bool rest(struct consume *c, int64_t timeout_ms, int64_t *quiet, int *ret
 	return more;
 }
 
+/* A search that seldom finds a record would otherwise hold it back until the topic's end. */
+static void flush_output(struct consume *c)
+{
+	kbl_link_unlock(&c->link);
+	fflush(stdout);
+	kbl_link_lock(&c->link);
+}
+
 /* @timeout_ms: stop after this time without a record; -1 never */
 static int consume(struct consume *c, int64_t timeout_ms)
 {
@@ -862,6 +870,7 @@ static int consume(struct consume *c, int64_t timeout_ms)
 			ret = open_new_sources(c) ?: pass_until(c);
 			if (ret != KB_OK)
 				break;
+			flush_output(c);
 			look = kb_mono_ms() + LOOK_MS;
 		}
 		any = read_sources(c, &ret);

@@ -13,12 +13,14 @@
 #include <kbroker/kbroker.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/bulk_output.h"
 #include "groups/holding.h"
 #include "kbroker.h"
 #include "records/produce.h"
@@ -362,8 +364,9 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 		return kb_produce_json(p, fd, name, pr);
 	kb_input_init(&p->in, fd, p->delim, delim_len, p->info.batch_bytes_max);
 	while (p->left > 0 && !atomic_load_explicit(&p->error, memory_order_relaxed)) {
-		got = kb_input_next(&p->in, -1, &text, &len);
-		if (got == KB_INPUT_IDLE)
+		/* The copy of --tee is flushed before a wait. */
+		got = kb_input_next(&p->in, p->tee && __fpending(stdout) ? 0 : -1, &text, &len);
+		if (got == KB_INPUT_IDLE && (!p->tee || (ret = kb_out_check()) == KB_OK))
 			continue;
 		if (got == KB_INPUT_ERROR)
 			ret = kb_fail(p->in.error, NULL, "cannot read %s: %s", name, strerror(p->in.error));
@@ -541,9 +544,11 @@ static int cmd_produce(int argc, char **argv)
 		ret = open_transaction(&p);
 	if (ret != KB_OK)
 		goto out;
-	if (p.tee)
+	if (p.tee) {
 		/* finish the accepted records even if nobody reads the copy */
 		signal(SIGPIPE, SIG_IGN);
+		kb_bulk_output_begin();
+	}
 	kb_signals_tell(stop_waiting, p.producer);
 	kb_signals_catch();
 	ret = send_all(&p, argc - 1, argv + 1);

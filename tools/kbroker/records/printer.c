@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/bulk_output.h"
 #include "kbroker.h"
 #include "records/printer.h"
 
@@ -46,7 +47,7 @@ static int choose_format(struct kb_printer *printer)
 }
 
 /**
- * kb_printer_init() - read the options that choose the format
+ * kb_printer_init() - read the options that choose the format, and prepare standard output
  * @printer: result; release it with kb_printer_release()
  *
  * Return: KB_OK or KB_USAGE (reported).
@@ -60,6 +61,7 @@ int kb_printer_init(struct kb_printer *printer)
 	if (ret != KB_OK)
 		return ret;
 	printer->unbuffered = kb_opt_has("unbuffered");
+	kb_bulk_output_begin();
 	return choose_format(printer);
 }
 
@@ -79,7 +81,7 @@ bool kb_printer_print(struct kb_printer *printer, const struct kb_rec *rec)
 		fflush(stdout);
 	printer->printed++;
 	printer->bytes += rec->value.len;
-	return --printer->left > 0 && !ferror(stdout);
+	return --printer->left > 0 && !ferror_unlocked(stdout);
 }
 
 /* @ms: how long it took */
