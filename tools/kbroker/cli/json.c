@@ -44,6 +44,28 @@ static size_t utf8_sequence(const unsigned char *p, size_t len)
 	return n;
 }
 
+#define EACH_BYTE(value)	(UINT64_C(0x0101010101010101) * (value))
+
+static uint64_t load_word(const void *bytes)
+{
+	uint64_t word;
+
+	memcpy(&word, bytes, sizeof(word));
+	return word;
+}
+
+/* Whether a byte of @word is below @limit, which is at most 0x80 */
+static bool has_below(uint64_t word, unsigned char limit)
+{
+	return (word - EACH_BYTE(limit)) & ~word & EACH_BYTE(0x80);
+}
+
+static bool needs_escape(uint64_t word)
+{
+	return has_below(word, ' ') | has_below(word ^ EACH_BYTE('"'), 1) |
+	       has_below(word ^ EACH_BYTE('\\'), 1) | has_below(word ^ EACH_BYTE(0x7f), 1);
+}
+
 /**
  * kb_utf8_valid() - whether @len bytes at @val can be a JSON string
  * @val: bytes
@@ -55,7 +77,7 @@ bool kb_utf8_valid(const void *val, size_t len)
 	size_t n;
 
 	while (len) {
-		n = utf8_sequence(p, len);
+		n = len >= 8 && !(load_word(p) & EACH_BYTE(0x80)) ? 8 : utf8_sequence(p, len);
 		if (!n)
 			return false;
 		p += n;
@@ -70,11 +92,14 @@ static void quote(struct kb_json *js, const char *val, size_t len)
 
 	putc_unlocked('"', js->out);
 	for (i = 0; i < len; i++) {
-		unsigned char c = (unsigned char)val[i];
+		unsigned char c;
 
+		while (len - i > 8 && !needs_escape(load_word(val + i)))
+			i += 8;
+		c = (unsigned char)val[i];
 		if (c >= 0x20 && c != '"' && c != '\\' && c != 0x7f)
 			continue;
-		fwrite(val + start, 1, i - start, js->out);
+		fwrite_unlocked(val + start, 1, i - start, js->out);
 		start = i + 1;
 		switch (c) {
 		case '"':
@@ -96,7 +121,7 @@ static void quote(struct kb_json *js, const char *val, size_t len)
 			fprintf(js->out, "\\u%04x", c);
 		}
 	}
-	fwrite(val + start, 1, len - start, js->out);
+	fwrite_unlocked(val + start, 1, len - start, js->out);
 	putc_unlocked('"', js->out);
 }
 
@@ -121,7 +146,9 @@ static void begin(struct kb_json *js, const char *key)
 		indent(js);
 	if (key) {
 		quote(js, key, strlen(key));
-		fputs(js->pretty ? ": " : ":", js->out);
+		putc_unlocked(':', js->out);
+		if (js->pretty)
+			putc_unlocked(' ', js->out);
 	}
 }
 
@@ -209,10 +236,20 @@ void kb_json_string(struct kb_json *js, const char *key, const char *val)
 	kb_json_bytes(js, key, val, val ? strlen(val) : 0);
 }
 
+/* fprintf() would take most of the time for a small record. */
 void kb_json_s64(struct kb_json *js, const char *key, int64_t val)
 {
+	uint64_t rest = val < 0 ? -(uint64_t)val : (uint64_t)val;
+	char text[20], *at = text + sizeof(text);
+
+	do {
+		*--at = (char)('0' + rest % 10);
+		rest /= 10;
+	} while (rest);
+	if (val < 0)
+		*--at = '-';
 	begin(js, key);
-	fprintf(js->out, "%" PRId64, val);
+	fwrite_unlocked(at, 1, (size_t)(text + sizeof(text) - at), js->out);
 }
 
 void kb_json_big(struct kb_json *js, const char *key, int64_t val)
@@ -249,7 +286,7 @@ void kb_json_bool(struct kb_json *js, const char *key, bool val)
 void kb_json_null(struct kb_json *js, const char *key)
 {
 	begin(js, key);
-	fputs("null", js->out);
+	fputs_unlocked("null", js->out);
 }
 
 void kb_json_known(struct kb_json *js, const char *key, int64_t val)
