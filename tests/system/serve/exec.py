@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """kbroker serve exec: pipes, exit statuses, signals, terminals, and who may use it."""
 import fcntl
+import hashlib
 import os
 import pty
 import re
@@ -50,6 +51,26 @@ def pipes(broker):
     process = spawn("exec", "yes")
     process.stdout.close()
     equal("a closed pipe ends exec", process.wait(PATIENCE), 128 + signal.SIGPIPE)
+
+
+def large_input(broker):
+    """The guest reads no input while it waits to send output."""
+    data = os.urandom(16 * MIB)
+    with write("input", "").open("r+b") as file:
+        file.write(data)
+        file.seek(0)
+        process = spawn("exec", "bash", "-c", "cat /dev/zero & md5sum >&2; kill $!", stdin=file,
+                        text=False, bufsize=0)
+        while select.select([process.stdout], [], [], PATIENCE)[0] and process.stdout.read(512):
+            pass
+        process.kill()
+        equal("input passes while the output is read slowly", process.stderr.read().split()[:1],
+              [hashlib.md5(data).hexdigest().encode()])
+        file.seek(0)
+        broker.exec("wc", "-c", stdin=file,
+                    program=("strace", "-o", "reads", "-e", "trace=read", "kbroker-serve"))
+    reads = Path("reads").read_text().count("read(0,")
+    say(0 < reads < 64, "16 MiB of input take a few frames", reads)
 
 
 def signals(broker):
@@ -126,6 +147,7 @@ def restart(broker):
 def main():
     broker = Broker("--data", directory("data"), "--topic", "t")
     pipes(broker)
+    large_input(broker)
     restart(broker)
     signals(broker)
     terminal()

@@ -2,11 +2,13 @@
 /* The host's side of a session: "kbroker serve exec", "status", "advertise", and client.h. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -28,6 +30,22 @@
 #define NOTICE_SECONDS	5
 
 enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
+
+/**
+ * struct input - standard input on its way to the command
+ * @head: the frame's head
+ * @data: its body
+ * @sent: the bytes of both that were sent
+ * @len: the bytes of both, or 0 if no frame is under way
+ * @is_wanted: the guest has asked for a frame
+ */
+struct input {
+	struct ks_head head;
+	char data[KS_INPUT_MAX];
+	size_t sent;
+	size_t len;
+	bool is_wanted;
+};
 
 static int signal_pipe[2] = { -1, -1 };
 static struct termios saved_modes;
@@ -93,11 +111,29 @@ static void pass_signal(int fd)
 		send_signal(fd, number);
 }
 
-/* An input that fails must not look complete to the command. */
-static int pass_input(int fd, bool *wants_input)
+/* This must not wait, because the guest reads nothing while it waits to send output. */
+static void send_input(int fd, struct input *input)
 {
-	char data[KS_INPUT_MAX];
-	ssize_t n = passes_input ? read(STDIN_FILENO, data, sizeof(data)) : 0;
+	ssize_t n = send(fd, (char *)input + input->sent, input->len - input->sent, MSG_DONTWAIT);
+
+	if (n > 0)
+		input->sent += n;
+	/* After an error, the guest's last frames can still be read. */
+	if (input->sent == input->len || (n < 0 && errno != EAGAIN && errno != EINTR))
+		input->len = 0;
+}
+
+/* One read gets no more than the pipe holds. Only a full pipe grows, since pipes have a quota. */
+static void enlarge_input_pipe(ssize_t got)
+{
+	if (got >= PIPE_BUF && got < KS_INPUT_MAX && got == fcntl(STDIN_FILENO, F_GETPIPE_SZ))
+		fcntl(STDIN_FILENO, F_SETPIPE_SZ, KS_INPUT_MAX);
+}
+
+/* An input that fails must not look complete to the command. */
+static int read_input(struct input *input)
+{
+	ssize_t n = passes_input ? read(STDIN_FILENO, input->data, sizeof(input->data)) : 0;
 
 	if (n < 0 && errno == EAGAIN)
 		return GOES_ON;
@@ -106,8 +142,11 @@ static int pass_input(int fd, bool *wants_input)
 		kb_fail(errno, NULL, "cannot read standard input: %s", strerror(errno));
 		return EXEC_FAILED;
 	}
-	*wants_input = false;
-	ks_send(fd, KS_INPUT, data, n < 0 ? 0 : n);
+	enlarge_input_pipe(n);
+	input->is_wanted = false;
+	input->head = (struct ks_head){ KS_INPUT, n < 0 ? 0 : n };
+	input->sent = 0;
+	input->len = sizeof(input->head) + input->head.len;
 	return GOES_ON;
 }
 
@@ -180,35 +219,40 @@ static bool await_guest(int fd, const char *what, int timeout_ms)
 static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
 {
 	int status = ks_send(fd, request->kind, request->body, request->len) ? GOES_ON : LOST;
-	bool wants_input = false;
+	struct input *input = kb_alloc(sizeof(*input));
 
 	if (status == GOES_ON && !await_guest(fd, "it", timeout_ms))
 		status = SILENT;
 	while (status == GOES_ON) {
 		struct pollfd fds[] = {
-			{ fd, POLLIN }, { wants_input ? STDIN_FILENO : -1, POLLIN },
+			{ fd, POLLIN | (input->len ? POLLOUT : 0) },
+			{ input->is_wanted ? STDIN_FILENO : -1, POLLIN },
 			{ signal_pipe[0], POLLIN }, { follows_output ? STDOUT_FILENO : -1 },
 			{ ks_keys_fd(), POLLIN },
 		};
 
-		if (!poll(fds, ARRAY_SIZE(fds), timeout_ms))
+		/* No other frame may be sent in the middle of one with input. */
+		if (!poll(fds, input->len ? 1 : ARRAY_SIZE(fds), timeout_ms))
 			status = SILENT;
+		if (fds[0].revents & POLLOUT)
+			send_input(fd, input);
 		if (fds[2].revents)
 			pass_signal(fd);
 		if (fds[4].revents)
 			pass_keys(fd);
-		if (fds[0].revents)
-			status = take_frame(fd, &wants_input);
-		if (wants_input)
+		if (fds[0].revents & ~POLLOUT)
+			status = take_frame(fd, &input->is_wanted);
+		if (input->is_wanted)
 			take_over();
-		if ((fds[1].revents || (wants_input && !passes_input)) && status == GOES_ON)
-			status = pass_input(fd, &wants_input);
+		if ((fds[1].revents || (input->is_wanted && !passes_input)) && status == GOES_ON)
+			status = read_input(input);
 		/* The command learns of it by the signal, and ends in good order. */
 		if (fds[3].revents && signal_pipe[0] >= 0) {
 			follows_output = false;
 			send_signal(fd, SIGTERM);
 		}
 	}
+	free(input);
 	restore_terminal();
 	return conclude(status, failed);
 }

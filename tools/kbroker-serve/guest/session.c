@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pty.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,6 +116,9 @@ static void fork_with_pipes(struct session *s)
 	for (int i = 0; i < 3; i++)
 		if (pipe2(pipes[i], O_CLOEXEC))
 			err(1, "cannot create a pipe");
+	/* Each time that a pipe is full, the processor changes between the command and this one. */
+	for (int i = 0; i < 2; i++)
+		fcntl(pipes[i][0], F_SETPIPE_SZ, 2 * KS_INPUT_MAX);
 	s->pid = must_fork();
 	for (int i = 0; i < 3; i++) {
 		s->fds[i] = pipes[i][i == 0];
@@ -180,7 +184,7 @@ static void pass_input(struct session *s)
 
 static bool pass_output(struct session *s, int i)
 {
-	char data[KS_INPUT_MAX];
+	char data[KS_OUTPUT_MAX];
 	ssize_t n = read(s->fds[i], data, sizeof(data));
 
 	if (!n || (n < 0 && errno != EAGAIN))
@@ -264,6 +268,9 @@ void session_serve(int client)
 		fork_with_pipes(&s);
 	if (!s.pid)
 		answer(&frame, s.terminal);
+	/* A command that writes many small pieces is not preempted for each, so they share a frame. */
+	if (!s.terminal)
+		sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){});
 	/* This first frame tells the client that the guest is alive. */
 	ks_send(client, frame.kind == KS_EXEC ? KS_MORE : KS_OUTPUT, NULL, 0);
 	has_ended = relay(&s);

@@ -8,6 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -44,8 +47,25 @@ bool ks_write_all(int fd, const void *data, size_t len)
 bool ks_send(int fd, enum ks_kind kind, const void *body, size_t len)
 {
 	struct ks_head head = { kind, len };
+	const struct iovec parts[] = { { &head, sizeof(head) }, { (void *)body, len } };
+	/* Two writes would also be two packets. The writes below meet any error again. */
+	ssize_t n = writev(fd, parts, 2);
+	size_t of_head = n < 0 ? 0 : MIN((size_t)n, sizeof(head));
+	size_t of_body = n < 0 ? 0 : n - of_head;
 
-	return ks_write_all(fd, &head, sizeof(head)) && ks_write_all(fd, body, len);
+	return ks_write_all(fd, (char *)&head + of_head, sizeof(head) - of_head) &&
+	       (of_body == len || ks_write_all(fd, (const char *)body + of_body, len - of_body));
+}
+
+/* A read() would return for each packet, and in the guest each return is expensive. */
+static bool receive_body(int fd, char *body, size_t len)
+{
+	ssize_t n = len ? recv(fd, body, len, MSG_WAITALL) : 0;
+	size_t done = n < 0 ? 0 : n;
+
+	body[len] = '\0';
+	/* This reads a pipe, goes on after a signal, or meets the error again. */
+	return ks_read_all(fd, body + done, len - done);
 }
 
 bool ks_receive(int fd, struct ks_frame *frame)
@@ -54,8 +74,8 @@ bool ks_receive(int fd, struct ks_frame *frame)
 
 	if (!ks_read_all(fd, &head, sizeof(head)) || head.len > KS_BODY_MAX)
 		return false;
-	*frame = (struct ks_frame){ head.kind, calloc(1, head.len + 1), head.len };
-	if (frame->body && ks_read_all(fd, frame->body, frame->len))
+	*frame = (struct ks_frame){ head.kind, malloc(head.len + 1), head.len };
+	if (frame->body && receive_body(fd, frame->body, frame->len))
 		return true;
 	free(frame->body);
 	return false;

@@ -46,7 +46,10 @@
 #define KS_AUTHORITIES		".pem"
 
 #define KS_BODY_MAX		(4 << 20)
-#define KS_INPUT_MAX		65536
+/* Each frame of input waits for a KS_MORE. Any guest takes one of up to KS_BODY_MAX. */
+#define KS_INPUT_MAX		(512 << 10)
+/* With larger frames of output, the connection through libslirp can stall for seconds. */
+#define KS_OUTPUT_MAX		(64 << 10)
 
 /* If the host has less room than this, it gets freed space back without pauses for writers. */
 #define KS_HOST_LOW		(256 << 20)
