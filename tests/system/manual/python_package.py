@@ -13,6 +13,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import textwrap
 import threading
 import time
@@ -93,6 +94,14 @@ def examples():
         "the rejected job is a dead letter")
     equal("the page lists all exceptions", set(re.findall(r"^``(\w+)`` +[A-Zl]", page.split("\nErrors\n")[1], re.M)),
           {kind.__name__ for kind in kbroker.Error.__subclasses__()})
+
+
+def imports():
+    program = ("import sys, kbroker; kbroker.Producer, kbroker.Consumer; "
+               "print(*{'shutil', 'traceback', 'kbroker._worker'} & sys.modules.keys())")
+    equal("a producer or a consumer starts without the modules that only others need",
+          subprocess.check_output((sys.executable, "-BSc", program), text=True,
+                                  cwd=f"{TOP}/tools/python"), "\n")
 
 
 def records():
@@ -423,5 +432,5 @@ def errors():
         Producer("e")
 
 
-run_parts(declarations, examples, records, groups, transactions, queues, tasks, jobs_of_tasks,
-          cancellations, interruptions, handlers, processes, errors)
+run_parts(declarations, examples, imports, records, groups, transactions, queues, tasks,
+          jobs_of_tasks, cancellations, interruptions, handlers, processes, errors)

@@ -22,13 +22,13 @@ from ._consumer import Consumer
 from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker,
                       NotOrdered, PartitionsLost, RecordTooLarge, RecordsLost, Stuck, TopicGone,
                       TopicNotFound, TransactionAborted, Unavailable)
-from ._job import Job
-from ._member import Member
 from ._producer import Producer
 from ._reader import Record
 from ._receipt import Receipt
-from ._transaction import Transaction
-from ._worker import Worker
+lazy from ._job import Job
+lazy from ._member import Member
+lazy from ._transaction import Transaction
+lazy from ._worker import Worker
 
 __version__ = "0.8.0"
 __all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered",

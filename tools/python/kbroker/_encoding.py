@@ -74,7 +74,8 @@ def encode(value: Data, key: Data, headers: Headers, partition: int | None, time
         pairs = headers.items() if isinstance(headers, Mapping) else headers
         encoded = tuple([_encode_header(name, data) for name, data in pairs])
     return (
-        _bytes("value", value), _bytes("key", key), encoded,
+        value if type(value) is bytes else _bytes("value", value),
+        key if key is None else _bytes("key", key), encoded,
         PARTITION_ANY if partition is None else number("partition", partition, 0, 2**31 - 1),
         TIME_NOW if timestamp is None else number("timestamp", timestamp, -1, 2**63 - 1),
         -1 if delay is None and at is None else _due(delay, at))

@@ -4,11 +4,11 @@ import ctypes
 import errno
 import functools
 import os
-import shutil
 from collections.abc import Callable, Iterator
 from ctypes import (POINTER, c_char_p, c_int, c_int32, c_int64, c_size_t, c_ssize_t, c_uint32,
                     c_uint64, c_void_p)
 from typing import Any
+lazy import shutil
 
 from ._errors import LibraryNotFound
 

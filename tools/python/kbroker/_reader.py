@@ -10,7 +10,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Iterator
-from typing import Self
+from typing import Any, Self
 
 from . import _errors, _library, _waiting
 from ._client import Causes, Client, failure
@@ -22,6 +22,7 @@ from ._library import repeat
 _LOOK_UP = 1.0
 # A loop that is not idle although its time is over asks again after so many seconds.
 _ASK_AGAIN = 0.25
+_Bytes = ctypes.POINTER(ctypes.c_char)
 READ_CAUSES: Causes = {
     errno.EPIPE: (_errors.RecordsLost, "retention has removed records before they were read, or "
                                        "the log has lost its end, or was replaced or compacted, "
@@ -61,7 +62,10 @@ class Reader[Item: Record](Client):
         super().__init__(topic, devices)
         self._idle = idle
         self._rejoins = wait
-        self._message = _library.Message()
+        self._message = message = _library.Message()
+        # A slice of these pointers is several times faster than string_at().
+        self._key = _Bytes.from_buffer(message, _library.Message.key.offset)
+        self._value = _Bytes.from_buffer(message, _library.Message.value.offset)
         # The library allows one call at a time, and each one overwrites the last record.
         self._lock = threading.Lock()
         # These threads hold the lock or want it, and the second set has those that may keep it for long.
@@ -108,13 +112,15 @@ class Reader[Item: Record](Client):
                                "let it call stop()")
 
     def _locked[Result](self, work: Callable[[ctypes.c_void_p], Result]) -> Result:
-        self._check_caller()
+        if self._callers:
+            self._check_caller()
+        thread = threading.get_ident()
         try:
-            self._callers.add(threading.get_ident())
+            self._callers.add(thread)
             with self._handle as pointer, self._lock:
                 return work(pointer)
         finally:
-            self._callers.discard(threading.get_ident())
+            self._callers.discard(thread)
 
     def _locked_for_long(self, work: Callable[[ctypes.c_void_p], int]) -> int:
         """_locked() for a call that waits for the broker. poll() does not queue up behind it."""
@@ -137,7 +143,10 @@ class Reader[Item: Record](Client):
                 headers.append((name.decode(errors="surrogateescape"), _copy(header.value, header.value_len)))
             if result < 0:
                 raise failure(result, self._action, READ_CAUSES)
-        return Record(_copy(message.value, message.value_len), _copy(message.key, message.key_len), headers,
+        value: Any = self._value
+        key: Any = self._key
+        return Record(value[:message.value_len] if value else None,
+                      key[:message.key_len] if key else None, headers,
                       message.partition, message.offset, message.timestamp)
 
     def _ask(self, work: Callable[[ctypes.c_void_p], int]) -> int:
