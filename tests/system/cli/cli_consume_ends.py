@@ -97,7 +97,7 @@ def unwritten(name):
         getattr(process.stdout if how == "close" else process, how)()
         process.wait(50)
         rest = call("consume", name, "--group", how, "--exit").stdout.encode().split()
-        say(rest == PAGES[written:], f"a group gets exactly the records that were not written: {how}",
+        say(rest == PAGES[written:], f"a group gets just the unwritten records: {how}",
             written, len(rest))
 
 

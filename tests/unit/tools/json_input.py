@@ -46,6 +46,12 @@ gives("pretty objects", "\n".join(json.dumps(o, indent=2) for o in OBJECTS).enco
 gives("an array that is longer than an object may be", json.dumps(OBJECTS * 100).encode(), RECORDS * 100)
 gives("whole numbers with a point", b'{"payload": "", "ts": 1.7e12, "partition": 0.0}', [(None, b"", [])])
 gives("nothing", b"", [])
+# The printer scans eight bytes at a time.
+PLACED = [b"a" * at + each + b"b" * (17 - at) for at in range(18)
+          for each in (b"\0", b"\x1f", b'"', b"\\", b"\x7f", b"\x80", "é".encode())]
+gives("a special byte at each position",
+      b"".join(b'{"payload_base64": "%s"}' % base64.b64encode(each) for each in PLACED),
+      [(None, each, []) for each in PLACED])
 gives("headers as an object", b'{"payload": "", "headers": {"b": "1", "a": null}}', [(None, b"", [b"b", b"1", b"a", None])])
 # as kcat 1.7.1 prints it
 gives("kcat", b'{"topic":"t","partition":0,"offset":0,"tstype":"create","ts":1798535181779,"broker":1,'

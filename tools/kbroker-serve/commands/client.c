@@ -34,7 +34,7 @@ enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
 /**
  * struct input - standard input on its way to the command
  * @head: the frame's head
- * @data: its body
+ * @data: its body, which follows @head without a gap
  * @sent: the bytes of both that were sent
  * @len: the bytes of both, or 0 if no frame is under way
  * @is_wanted: the guest has asked for a frame

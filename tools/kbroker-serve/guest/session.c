@@ -116,7 +116,7 @@ static void fork_with_pipes(struct session *s)
 	for (int i = 0; i < 3; i++)
 		if (pipe2(pipes[i], O_CLOEXEC))
 			err(1, "cannot create a pipe");
-	/* Each time that a pipe is full, the processor changes between the command and this one. */
+	/* Each time that a pipe is full, the kernel must switch processes, which is expensive. */
 	for (int i = 0; i < 2; i++)
 		fcntl(pipes[i][0], F_SETPIPE_SZ, 2 * KS_INPUT_MAX);
 	s->pid = must_fork();
@@ -268,7 +268,7 @@ void session_serve(int client)
 		fork_with_pipes(&s);
 	if (!s.pid)
 		answer(&frame, s.terminal);
-	/* A command that writes many small pieces is not preempted for each, so they share a frame. */
+	/* A command is not preempted for each of its small writes, so they share a frame. */
 	if (!s.terminal)
 		sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){});
 	/* This first frame tells the client that the guest is alive. */
