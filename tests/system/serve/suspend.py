@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""suspend SECONDS: all processes of a broker and of a cluster stand still for so long."""
+"""suspend SECONDS: the clock inside, also after all processes have stood still for so long."""
+import json
 import signal
 import sys
 import time
 
 from serve_clients import Ledger, kcat
-from serve_lib import AS_USER, PATIENCE, WORK, Broker, run, signal_all
+from serve_lib import AS_USER, PATIENCE, TOP, WORK, Broker, run, signal_all, spawn
 from tap import equal, say
 from waits import comes_true
+
+INSIDE = ("python3", "-Sc", (TOP / "tests/system/serve/suspend_inside.py").read_text())
 
 
 def check_clock(name, broker):
@@ -22,6 +25,34 @@ def during_the_boot():
     with Broker("--no-web", program=(*strace, *AS_USER, "kbroker-serve")) as broker:
         say("DELAYED" in (WORK / "boot").read_text(), "strace holds up the boot")
         check_clock("the clock is right after that", broker)
+
+
+def vdso():
+    def inside(function):
+        status, output, errors = broker.exec(*INSIDE, function)
+        return errors if status else json.loads(output)
+
+    with Broker("--no-web", "--host-files") as broker:
+        status, _, trace = broker.exec("strace", "-e", "trace=clock_gettime,gettimeofday,time",
+                                       *INSIDE, "read")
+        # A reading that meets the kernel's update of the page is a system call.
+        say(not status and trace.count("\n") < 100, "9,000 readings make next to no system call",
+            trace.count("\n"), trace[-300:])
+        equal("the vDSO and the system call agree", inside("disagreements"), {})
+        equal("also when the clock is set, or its rate changes", inside("changed"), {})
+        reader = spawn("exec", "--data", broker.data, *INSIDE, "until_input")
+        reader.stdout.readline()
+        signal_all(signal.SIGSTOP)
+        time.sleep(0.5)
+        signal_all(signal.SIGCONT)
+        equal("and when the broker is stopped during a reading",
+              json.loads(reader.communicate("x", PATIENCE)[0]), [0, {}])
+        equal("a bad pointer or clock has the same effect as on the host", inside("bad_arguments"),
+              [signal.SIGSEGV, "EFAULT", "EFAULT", ["EINVAL"] * 4])
+        equal("a program can neither write the clocks' page nor move the vDSO",
+              inside("change_pages"), ["EIO", "EACCES", "EINVAL", "EINVAL"])
+        equal("no other call or clock reaches the host from the vDSO's page",
+              inside("from_vdso_page"), [True, [], {}])
 
 
 def suspended():
@@ -42,4 +73,4 @@ def suspended():
                        PATIENCE), "and is whole")
 
 
-run(during_the_boot, suspended)
+run(during_the_boot, vdso, suspended)
