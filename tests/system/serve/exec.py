@@ -12,7 +12,7 @@ import termios
 import textwrap
 from pathlib import Path
 
-from serve_clients import kcat
+from serve_clients import advertised, connect, kcat
 from serve_lib import (AS_USER, FOREIGN, MIB, PATIENCE, QEMU, UID, Broker, call, directory, ends,
                        run, spawn, write)
 from tap import equal, say, skip
@@ -144,6 +144,33 @@ def restart(broker):
     equal("and so does the listener", broker.sh("tail -n 1 /dev/kbroker/t/all.now"), "again\n")
 
 
+def busy_programs():
+    """Without a tick, only an interrupt can take the processor from a program that computes."""
+    def tick():
+        print(file=clock.stdin, flush=True)
+        return int(clock.stdout.readline())
+
+    def served_within_a_tick():
+        clients = connect(), connect()
+        before = tick()
+        return all(map(advertised, clients)) and tick() == before
+
+    if QEMU:
+        skip("busy programs give way", "only the user-mode kernel has this rule")
+        return
+    with Broker("--no-web", "--host-files") as broker:
+        # Clock 6 is CLOCK_MONOTONIC_COARSE, which advances at each tick.
+        clock = spawn("exec", "--data", broker.data, "python3", "-uSc",
+                      "import sys, time\nfor _ in sys.stdin: print(time.clock_gettime_ns(6))")
+        for name, loop in (("a program that computes", ":"), ("two of them", ":"),
+                           ("a third that makes system calls", ": </dev/null")):
+            busy = spawn("exec", "--data", broker.data, "bash", "-c",
+                         f"echo; while :; do {loop}; done")
+            busy.stdout.readline()
+            say(comes_true(served_within_a_tick, PATIENCE, 0.005),
+                f"requests wait for no tick beside {name}")
+
+
 def main():
     broker = Broker("--data", directory("data"), "--topic", "t")
     pipes(broker)
@@ -160,6 +187,7 @@ def main():
         process = begin("trap '' TERM; exec 3</dev/kbroker/t/all 4>/var/lib/kbroker/held")
     say(process.wait(PATIENCE), "a command with open files does not hold up a clean stop")
     python_tests()
+    busy_programs()
 
 
 run(main)
