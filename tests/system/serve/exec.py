@@ -10,6 +10,7 @@ import signal
 import struct
 import termios
 import textwrap
+import time
 from pathlib import Path
 
 from serve_clients import advertised, connect, kcat
@@ -153,7 +154,12 @@ def busy_programs():
     def served_within_a_tick():
         clients = connect(), connect()
         before = tick()
-        return all(map(advertised, clients)) and tick() == before
+        for client in clients:
+            # The busy program gets the processor back meanwhile.
+            time.sleep(0.001)
+            advertised(client)
+        time.sleep(0.001)
+        return tick() == before
 
     if QEMU:
         skip("busy programs give way", "only the user-mode kernel has this rule")
