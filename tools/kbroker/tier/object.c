@@ -254,8 +254,7 @@ int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 		object->last_batch = batch.base_offset;
 		next = kbr_batch_last_offset(&batch) + 1;
 		last = data + at;
-		if (kb_tier_table_add(&table, &batch, last))
-			kb_breathe();
+		kb_tier_table_add(&table, &batch, last);
 	}
 	memset(object->fingerprint, 0, sizeof(object->fingerprint));
 	if (last)

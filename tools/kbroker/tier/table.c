@@ -37,7 +37,7 @@ static struct kb_tier_block big_endian(struct kb_tier_block block)
 	};
 }
 
-bool kb_tier_table_add(struct kb_tier_table *table, const struct kbr_batch *batch,
+void kb_tier_table_add(struct kb_tier_table *table, const struct kbr_batch *batch,
 		       const uint8_t *data)
 {
 	size_t count = table->count, stop = kb_tier_block_at(table, count) + batch->size;
@@ -52,7 +52,6 @@ bool kb_tier_table_add(struct kb_tier_table *table, const struct kbr_batch *batc
 	block->newest_ms = MAX(block->newest_ms, batch->max_timestamp);
 	block->stop = (uint32_t)stop;
 	block->crc = kbr_crc32c(block->crc, data, batch->size);
-	return begins;
 }
 
 size_t kb_tier_table_encode(const struct kb_tier_table *table, uint8_t *to)

@@ -58,8 +58,8 @@ static inline size_t kb_tier_block_at(const struct kb_tier_table *table, size_t 
 
 struct kbr_batch;
 
-/** kb_tier_table_add() - add the next batch, which is at @data; returns whether it began a block */
-bool kb_tier_table_add(struct kb_tier_table *table, const struct kbr_batch *batch,
+/** kb_tier_table_add() - add the next batch, which is at @data */
+void kb_tier_table_add(struct kb_tier_table *table, const struct kbr_batch *batch,
 		       const uint8_t *data);
 /** kb_tier_table_encode() - write the table of at least one batch; returns its length */
 size_t kb_tier_table_encode(const struct kb_tier_table *table, uint8_t *to);

@@ -83,7 +83,6 @@ static ssize_t read_slice(struct kb_turn *turn, size_t used, int64_t goal)
 {
 	ssize_t n = -EMSGSIZE;
 
-	kb_breathe();
 	if (used + SLICE_BYTES < BATCH_BYTES)
 		n = kb_source_read(turn->device, &turn->buffer, used, used + SLICE_BYTES, goal);
 	return n == -EMSGSIZE ?

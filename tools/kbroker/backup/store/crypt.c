@@ -34,7 +34,6 @@ struct header {
 /* An object that can be read in ranges consists of segments, which are encrypted one by one. */
 #define SEGMENT_BYTES	((size_t)16 << 10)
 #define SEALED_BYTES	(SEGMENT_BYTES + OVERHEAD)
-#define BREATH_SEGMENTS	8
 /* This takes the segments of 4 MiB. */
 #define SPARE_BYTES	(257 * SEALED_BYTES)
 
@@ -163,8 +162,6 @@ static void bind_place(struct binding *binding, const char *key, uint64_t at, ui
 
 	if (has_segments(key))
 		memcpy(binding->data + binding->len - sizeof(place), place, sizeof(place));
-	if (at / SEGMENT_BYTES % BREATH_SEGMENTS == BREATH_SEGMENTS - 1)
-		kb_breathe();
 }
 
 static bool takes_spare(const char *key, size_t len)

@@ -4,31 +4,14 @@
 #include <nettle/md5.h>
 #include <nettle/nettle-meta.h>
 #include <nettle/sha2.h>
-#include <sys/param.h>
-#include <unistd.h>
 
 #include "backup/store/digest.h"
-
-#define SLICE_BYTES	((size_t)128 << 10)
-
-/*
- * The user-mode kernel of kbroker-serve notices its sockets and its disk only at a system call or
- * at a tick. Without a call between the slices, each step of a producer's request waits for a tick.
- */
-void kb_breathe(void)
-{
-	getppid();
-}
 
 static void hash(const struct nettle_hash *kind, void *state, const uint8_t *data, size_t len,
 		 uint8_t *digest)
 {
 	kind->init(state);
-	for (size_t at = 0; at < len; at += SLICE_BYTES) {
-		if (at)
-			kb_breathe();
-		kind->update(state, MIN(len - at, SLICE_BYTES), data + at);
-	}
+	kind->update(state, len, data);
 	kind->digest(state, kind->digest_size, digest);
 }
 

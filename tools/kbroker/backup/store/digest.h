@@ -10,8 +10,6 @@
 #define KB_MD5_LEN	16
 #define KB_DIGEST_TEXT_SIZE	(2 * KB_DIGEST_LEN + 1)
 
-/** kb_breathe() - let other work in; call it after each 128 KiB or so of a long computation */
-void kb_breathe(void);
 /** kb_digest() - compute the SHA-256 of @data */
 void kb_digest(const void *data, size_t len, uint8_t digest[KB_DIGEST_LEN]);
 /** kb_digest_md5() - compute the MD5 that S3 wants with an upload */

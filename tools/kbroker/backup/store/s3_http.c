@@ -10,7 +10,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/waits.h"
 #include "backup/store/xml.h"
@@ -212,7 +211,6 @@ static size_t on_read(char *buf, size_t size, size_t count, void *arg)
 	if (len)
 		memcpy(buf, (const char *)a->request->data + a->sent, len);
 	a->sent += len;
-	kb_breathe();
 	return len;
 }
 
