@@ -5,12 +5,12 @@ import json
 import os
 import sys
 
-from bench_lib import TOP, call
+from bench_lib import TOP
 from rows import RUN_BYTES, Row, Stage, disk_floor
 from timed.clients import VALUE_BYTES
 from timed.results import Figures
 from timed.rounds import Contender
-from timed.servers import DATA, Server
+from timed.servers import Server
 from timed.topics import topic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -18,35 +18,24 @@ PYTHON = sys.executable
 PYTHON_PARTITIONS = 100
 
 
-def write(stage: Stage, server: Server, how: str, partitions: int, preload: str,
-          seconds: float) -> Figures:
+def write(stage: Stage, server: Server, how: str, partitions: int, seconds: float) -> Figures:
     with topic(server, partitions) as name:
         output = stage.kbroker.machine.run(
-            f"env PYTHONPATH={TOP}/tools/python LD_PRELOAD={preload} {PYTHON} -B "
+            f"env PYTHONPATH={TOP}/tools/python {PYTHON} -B "
             f"{HERE}/local_writers.py {how} {server.target()} {name} {seconds} "
             f"{VALUE_BYTES} {RUN_BYTES}")
     return dict(json.loads(output.splitlines()[-1]))
 
 
 def against_floor(how: str, partitions: int, stage: Stage) -> list[Contender]:
-    run = functools.partial(write, stage, stage.kbroker, how, partitions, "")
+    run = functools.partial(write, stage, stage.kbroker, how, partitions)
     return [Contender(stage.kbroker.name, run, stage.kbroker), disk_floor(stage)]
-
-
-def cheap_clock(stage: Stage) -> str:
-    """Return the library that makes a user-mode kernel's clock cheap, or an empty string."""
-    if "User Mode Linux" not in stage.kbroker.machine.run("cat /proc/cpuinfo"):
-        return ""
-    call(["cc", "-O2", "-shared", "-fPIC", "-o", f"{DATA}/clock.so", f"{HERE}/cheap_clock.c"])
-    return f"{DATA}/clock.so"
 
 
 def pythons(stage: Stage) -> list[Contender]:
     ways: list[tuple[str, Server, str]] = [(stage.kbroker.name, stage.kbroker, "package")]
     ways += [(f"confluent-kafka to {each.name}", each, "confluent") for each in stage.brokers()]
-    preload = cheap_clock(stage)
-    return [Contender(name, functools.partial(write, stage, server, how, PYTHON_PARTITIONS,
-                                              preload), server)
+    return [Contender(name, functools.partial(write, stage, server, how, PYTHON_PARTITIONS), server)
             for name, server, how in ways]
 
 
