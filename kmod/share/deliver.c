@@ -139,23 +139,55 @@ static void kbr_share_part_unreadable(struct kbr_queue *queue, struct kbr_share_
 		kbr_share_part_suspect(queue, sp, offset, err);
 }
 
-/* Map batches and, if @committed, list their aborted transactions. Returns 0, -ENODATA at the end, or an error. */
-static int kbr_share_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max, bool committed,
-			 struct kbr_log_slice *slice, struct kbr_aborted_list *aborted)
+/**
+ * struct kbr_share_extent - how much of the log to map
+ * @least: the bytes to begin with
+ * @most: the limit for the bytes, which only the first batch may exceed
+ * @end: the bytes are doubled until the batches reach this offset
+ */
+struct kbr_share_extent {
+	size_t least;
+	size_t most;
+	s64 end;
+};
+
+/* Mapping reads and checks every header, so the slice grows only as far as it is needed. */
+static int kbr_share_map_extent(struct kbr_partition *part, struct kbr_log_pos *pos,
+				struct kbr_share_extent want, bool committed,
+				struct kbr_log_slice *slice)
 {
+	/* For remote records, the size is also that of the download. */
+	size_t max = kbr_log_is_remote(&part->log, pos->offset) ? want.most : want.least;
 	struct kbr_partition_bounds bounds;
 	int ret;
 
-	do {
+	for (;;) {
+		max = min(max, want.most);
 		ret = committed ? kbr_partition_map_committed(part, pos, max, slice, &bounds) :
 				  kbr_partition_map(part, pos, max, slice, &bounds);
+		if (ret <= 0 || max == want.most || slice->next >= min(want.end, slice->end.offset))
+			return ret;
+		max = 2 * max_t(size_t, max, slice->len);
+		kbr_log_unmap(slice);
+	}
+}
+
+/* Map batches and, if @committed, list their aborted transactions. Returns 0, -ENODATA at the end, or an error. */
+static int kbr_share_map(struct kbr_partition *part, struct kbr_log_pos *pos,
+			 struct kbr_share_extent want, bool committed,
+			 struct kbr_log_slice *slice, struct kbr_aborted_list *aborted)
+{
+	int ret;
+
+	do {
+		ret = kbr_share_map_extent(part, pos, want, committed, slice);
 		if (ret <= 0)
 			return ret ?: -ENODATA;
 		ret = committed ? kbr_partition_aborted(part, pos->offset, slice, aborted) : 0;
 		if (ret)
 			kbr_log_unmap(slice);
-		max /= 2;
-	} while (ret == -E2BIG && max);
+		want.most /= 2;
+	} while (ret == -E2BIG && want.most);
 	if (!ret && aborted->count)
 		kbr_aborted_list_sort(aborted);
 	return ret;
@@ -198,6 +230,7 @@ static int kbr_share_batch_unpack(struct kbr_share_batch *batch, size_t len, con
 
 struct kbr_share_batch *kbr_share_batch_read(struct kbr_partition *part, struct kbr_log_pos *pos, bool committed)
 {
+	const struct kbr_share_extent one_batch = { .least = 1, .most = 1 };
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_share_batch *batch = NULL;
 	struct kbr_aborted_list aborted = {};
@@ -206,7 +239,7 @@ struct kbr_share_batch *kbr_share_batch_read(struct kbr_partition *part, struct 
 	s64 from = pos->offset;
 	int err;
 
-	err = kbr_share_map(part, pos, 1, committed, &slice, &aborted);
+	err = kbr_share_map(part, pos, one_batch, committed, &slice, &aborted);
 	if (!err) {
 		batch = kvmalloc(struct_size(batch, data, slice.len), GFP_KERNEL_ACCOUNT);
 		if (batch) {
@@ -585,9 +618,25 @@ static bool kbr_share_fetch_prepare(struct kbr_queue *queue, struct kbr_share_pa
 	return batch != ERR_PTR(-ENOLCK);
 }
 
+/* The offset after the last of @jobs jobs, of which the first is at @offset */
+static s64 kbr_share_fetch_end(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
+			       u32 jobs)
+{
+	u16 deliveries;
+	s64 next;
+
+	for (jobs = min(jobs, sp->table.limit); jobs > 1 && offset < sp->table.next; jobs--) {
+		next = kbr_share_table_peek(&sp->table, offset + 1, &deliveries);
+		if (next == KBR_SHARE_NEVER)
+			return offset + 1;
+		offset = next;
+	}
+	return min(offset + jobs, kbr_share_part_end(queue, sp));
+}
+
 /* Try one fetch, with the queue's lock. Returns as kbr_share_holder_fetch(), or -EAGAIN if the caller should retry. */
 static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_share_part *sp,
-				struct kbr_share_fetch *fetch)
+				struct kbr_share_fetch *fetch, struct kbr_share_extent *want)
 {
 	struct kbr_share_fetching f = { .fetch = fetch, .holder = holder, .sp = sp, .most = fetch->records_max };
 	struct kbr_queue *queue = holder->queue;
@@ -604,12 +653,17 @@ static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_shar
 	pos.offset = kbr_share_table_peek(&sp->table, 0, &deliveries);
 	if (!kbr_share_part_has(queue, sp, pos.offset))
 		return sp->paused ? sp->read_err : kbr_share_part_ready(queue, sp) ? -EAGAIN : 0;
+	want->end = kbr_share_fetch_end(queue, sp, pos.offset, fetch->records_max);
 	kbr_queue_unlock(queue);
-	ret = kbr_share_map(sp->part, &pos, fetch->bytes_max, committed, &fetch->slice, &aborted);
+	ret = kbr_share_map(sp->part, &pos, *want, committed, &fetch->slice, &aborted);
 	if (!ret) {
+		u32 from = fetch->slice.pos;
+
 		if (fetch->first || fetch->slice.len <= fetch->bytes_max) {
 			ret = kbr_share_fetch_walk(&f, &pos, token, &aborted) ?: -EAGAIN;
 			kbr_queue_unlock(queue);
+			/* A retry passes a run of batches without jobs in longer steps. */
+			want->least = max(want->least, size_mul(4, fetch->slice.pos - from));
 		}
 		if (ret <= 0)
 			kbr_log_unmap(&fetch->slice);
@@ -622,6 +676,7 @@ static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_shar
 
 int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struct kbr_share_fetch *fetch)
 {
+	struct kbr_share_extent want = { .least = PAGE_SIZE, .most = fetch->bytes_max };
 	struct kbr_queue *queue = holder->queue;
 	struct kbr_share_part *sp;
 	int ret, tries = 8;
@@ -629,7 +684,7 @@ int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struc
 	kbr_queue_lock(queue);
 	do {
 		sp = kbr_share_part_find(queue, partition);
-		ret = IS_ERR(sp) ? PTR_ERR(sp) : kbr_share_part_fetch(holder, sp, fetch);
+		ret = IS_ERR(sp) ? PTR_ERR(sp) : kbr_share_part_fetch(holder, sp, fetch, &want);
 	} while (ret == -EAGAIN && --tries);
 	if (ret == -EAGAIN)
 		kbr_queue_wake(queue);
