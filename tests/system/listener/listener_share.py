@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """ShareFetch and ShareAcknowledge: sessions, acknowledgements, locks, limits and rights."""
+import os
+import pathlib
 import subprocess
 import time
 
-from device_lib import kbroker, topic
+from device_lib import DEV, DIR, kbroker, open_, set_isolation, topic, txn_abort, txn_begin
 from listener_client import HOST, Connection
-from queue_lib import HOUR_MS, Worker, brief, configure, numbered, put, remaining, run_parts
+from queue_lib import (HOUR_MS, Worker, brief, configure, numbered, put, put_jobs, remaining,
+                       run_parts, values_of)
 from queue_view_lib import shows
 from sasl_lib import authenticate
 from share_client import (ACCEPT, BATCH_OPTIMIZED, CLOSE, GAP, INVALID_REQUEST, INVALID_STATE, NO_ROOM, NO_SESSION,
@@ -16,6 +19,7 @@ from tap import equal, say
 from waits import comes_true, wait_for
 
 TOPIC_DENIED, GROUP_DENIED = 29, 30
+KIB, ANY_SIZE = 1024, 50 << 20
 
 
 def park(consumer):
@@ -131,6 +135,55 @@ def modes(q):
           [(q, 0), (q, 0), ("wide", 0), ("wide", 1)])
 
 
+def bytes_read(function):
+    """Call the function with an empty page cache. Returns its result, and what the disk read."""
+    def total():
+        disk = os.stat(DIR).st_dev
+        stat = pathlib.Path(f"/sys/dev/block/{os.major(disk)}:{os.minor(disk)}/stat")
+        return int(stat.read_text(encoding="ascii").split()[2]) * 512
+    os.sync()
+    pathlib.Path("/proc/sys/vm/drop_caches").write_text("1", encoding="ascii")
+    before = total()
+    return function(), total() - before
+
+
+def backlog(q):
+    a, = consumers(q, 1)
+    put_jobs(q, (bytes(100 * KIB), None))
+    put_jobs(q, *[(bytes(KIB), None)] * 16, times=1024)
+    first = a.take(1, size=ANY_SIZE)
+    equal("a large first batch is delivered", [len(job.value) for job in first], [100 * KIB])
+    jobs, read = bytes_read(lambda: a.fetch(200, size=ANY_SIZE).jobs)
+    equal("a fetch from a backlog gets all jobs that it asks for", offsets(jobs), [*range(1, 201)])
+    say(read < 2048 * KIB, "and reads little more of the 16 MiB", f"{read} bytes")
+    retried = jobs[::50]
+    equal("the others are finished", (a.finish(retried, RELEASE), a.finish({*jobs} - {*retried})),
+          (0, 0))
+    equal("one fetch passes finished jobs", offsets(a.fetch(6, size=ANY_SIZE).jobs),
+          [1, 51, 101, 151, 201, 202])
+    equal("MaxBytes still ends a fetch", offsets(a.fetch(200, size=40 * KIB).jobs),
+          [*range(203, 225)])
+
+
+def aborted(q):
+    a, = consumers(q, 1, "share.isolation.level=read_committed")
+    put(q, b"first")
+    equal("the job before a transaction is delivered", offsets(a.take(1)), [0])
+    with open(open_(f"{DEV}/{q}/0", os.O_WRONLY), "wb", buffering=0) as device:
+        txn = txn_begin(device.fileno())
+        for _ in range(512):
+            device.write(bytes(8 * KIB) + b"\n")
+        txn_abort(txn)
+        os.close(txn)
+    put(q, b"last")
+    with open(f"{DEV}/{q}/0", "rb", buffering=0) as device:
+        set_isolation(device.fileno(), 1)
+        while b"last" not in device.read(KIB):
+            pass
+    equal("one fetch passes 4 MiB of aborted batches", values_of(a.fetch(1, size=ANY_SIZE).jobs),
+          [b"last"])
+
+
 def locks(q):
     a, b = consumers(q, 2, "share.record.lock.duration.ms=60000")
     put(q, b"kept", b"lost")
@@ -214,4 +267,4 @@ def ends(q):
           (answer.jobs, errors(answer)), ([], {(q, 0): NOT_LEADER}))
 
 
-run_parts(bounds, sessions, acks, modes, locks, devices, quotas, rights, ends)
+run_parts(bounds, sessions, acks, modes, backlog, aborted, locks, devices, quotas, rights, ends)
