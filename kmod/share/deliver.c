@@ -172,7 +172,7 @@ static int kbr_share_map_extent(struct kbr_partition *part, struct kbr_log_pos *
 	}
 }
 
-/* Map batches and, if @committed, list their aborted transactions. Returns 0, -ENODATA at the end, or an error. */
+/* Map batches and, if @committed, list their aborted transactions. -ENODATA means the end. */
 static int kbr_share_map(struct kbr_partition *part, struct kbr_log_pos *pos,
 			 struct kbr_share_extent want, bool committed,
 			 struct kbr_log_slice *slice, struct kbr_aborted_list *aborted)
