@@ -25,8 +25,8 @@ struct kbr_restore;
 /* Numbers of small syncs after which the broker creates its journal (CREATE), and a log starts using it (JOIN) */
 #define KBR_JOURNAL_CREATE_SYNCS	32
 #define KBR_JOURNAL_JOIN_SYNCS		1
-/* Above this many unsynced bytes, syncing a log's segment is cheaper than writing the bytes twice. */
-#define KBR_JOURNAL_ENTRY_MAX		(64U << 10)
+/* Writing this many bytes twice is cheaper than adding their file to a sync of segments. */
+#define KBR_JOURNAL_SMALL		(64U << 10)
 
 /**
  * struct kbr_journal_member - tracks a log's journal entries that are not yet durable in its segments

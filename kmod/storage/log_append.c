@@ -469,8 +469,10 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 		 seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
 	/* Start writeback before publishing, so that its error is recorded before a round covers these bytes. */
-	if (unlikely(a->len > KBR_JOURNAL_ENTRY_MAX) && a->append->syncs)
+	if (unlikely(a->len > KBR_JOURNAL_SMALL) && a->append->syncs)
 		kbr_file_start_sync(files->log, seg->size, a->len);
+	if (unlikely(a->len > KBR_JOURNAL_SMALL) && kbr_log_journal(log))
+		WRITE_ONCE(log->journal->large_end, a->end);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
 }

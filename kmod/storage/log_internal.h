@@ -184,6 +184,7 @@ enum kbr_journalling {
  * @first: base offset of the oldest segment with entries under the current kbr_log.token; S64_MAX none (log->tail)
  * @owner: kbr_journal_owner() of the log; 0 if that is not known
  * @fixed: see kbr_log_await_replay(); otherwise 0
+ * @large_end: the log end after its last append of more than KBR_JOURNAL_SMALL (READ_ONCE)
  * @member: tracks the log's journal entries that are not yet durable in its segments
  * @marker: the log's new marker file while it is being synced; belongs to the worker of kbr_log_env.syncer
  */
@@ -198,6 +199,7 @@ struct kbr_log_journal {
 	s64 first;
 	u64 owner;
 	s64 fixed;
+	s64 large_end;
 	struct kbr_journal_member member;
 	struct kbr_file *marker;
 };
@@ -210,6 +212,8 @@ static inline struct kbr_log_journal *kbr_log_journal(const struct kbr_log *log)
 
 /** kbr_log_note_direct_sync() - note a sync of @bytes in the segments; small syncs switch the log to the journal */
 void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes);
+/** kbr_log_journal_is_cheaper() - should @bytes of a log that has joined go to the journal? */
+bool kbr_log_journal_is_cheaper(struct kbr_log *log, u64 bytes);
 /** kbr_log_begin_joining() - start using the journal: returns a marker file to sync, or NULL. Context: the syncer */
 struct kbr_file *kbr_log_begin_joining(struct kbr_log *log);
 /** kbr_log_end_joining() - finish the switch to the journal; @err: the marker file's sync. Context: the syncer */

@@ -18,6 +18,9 @@
 #define KBR_LOG_LEAVE_LOGS	32
 /* A busy log is flushed after this many bytes, since writers would wait behind a larger flush. */
 #define KBR_LOG_FLUSH_BYTES	(512U << 10)
+/* The largest entry, and the unsynced bytes of all logs up to which an entry may be that large */
+#define KBR_LOG_ENTRY_MAX	(384U << 10)
+#define KBR_LOG_ENTRY_BACKLOG	(1ULL << 20)
 
 char *kbr_log_marker_path(const char *name, u64 token)
 {
@@ -47,6 +50,21 @@ static bool kbr_log_journal_is_valid(const struct kbr_log *log, u64 token)
 }
 
 /*
+ * A round of the journal saves the commit that all files of a sync share. That pays for larger
+ * entries only while the whole broker has little to sync: twice the bytes halve the limit. A large
+ * append is on its way to the segment already.
+ */
+bool kbr_log_journal_is_cheaper(struct kbr_log *log, u64 bytes)
+{
+	if (bytes <= KBR_JOURNAL_SMALL)
+		return true;
+	return bytes <= KBR_LOG_ENTRY_MAX &&
+	       READ_ONCE(log->journal->large_end) <= kbr_log_synced(log) &&
+	       !kbr_log_env_exceeds(log->env,
+				    div_u64(KBR_LOG_ENTRY_BACKLOG * KBR_LOG_ENTRY_MAX, bytes));
+}
+
+/*
  * Returns the segment whose unsynced bytes may become a journal entry, or NULL. Older segments, the start of
  * this segment and any truncation must be flushed: if a crash undid one of them, recovery would end the log
  * there.
@@ -57,7 +75,8 @@ static struct kbr_segment *kbr_log_journal_segment(struct kbr_log *log)
 
 	lockdep_assert_held(&log->tail.lock);
 	if (!seg || !list_is_singular(&log->dirty) || seg->base != log->tail_base || !seg->flushed ||
-	    seg->cut_back || seg->cut_collected || seg->size - seg->synced > KBR_JOURNAL_ENTRY_MAX)
+	    seg->cut_back || seg->cut_collected ||
+	    !kbr_log_journal_is_cheaper(log, seg->size - seg->synced))
 		return NULL;
 	return seg;
 }
@@ -122,8 +141,12 @@ static int kbr_log_journal_collect(struct kbr_sync_target *target, struct kbr_fi
 /* A failed round is no error of its logs, whose segments have the same bytes. */
 static void kbr_log_journal_commit(struct kbr_sync_target *target, int *errs, unsigned int n)
 {
-	int err = kbr_journal_commit(&kbr_log_journal_of(target)->log->env->journal);
+	struct kbr_log_env *env = kbr_log_journal_of(target)->log->env;
+	int err;
 
+	if (env->journal_syncer)
+		kbr_syncer_note_bytes(env->journal_syncer, env->journal.len);
+	err = kbr_journal_commit(&env->journal);
 	while (n--)
 		errs[n] = err;
 }
@@ -274,7 +297,7 @@ void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes)
 {
 	u8 syncs = READ_ONCE(log->small_syncs);
 
-	if (!bytes || bytes > KBR_JOURNAL_ENTRY_MAX || !kbr_log_may_journal(log))
+	if (!bytes || bytes > 2 * KBR_JOURNAL_SMALL || !kbr_log_may_journal(log))
 		return;
 	WRITE_ONCE(log->small_syncs, min_t(unsigned int, syncs + 1, U8_MAX));
 	kbr_journal_note_small_sync(&log->env->journal);

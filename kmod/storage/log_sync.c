@@ -44,7 +44,7 @@ void kbr_log_request_sync(struct kbr_log *log, unsigned int waiters)
 		return;
 	/* This is a guess, which the journal's round checks. */
 	if (lj && READ_ONCE(log->journalling) == KBR_JOURNALLING_ON && READ_ONCE(env->journal.open) &&
-	    READ_ONCE(log->unsynced_bytes) <= KBR_JOURNAL_ENTRY_MAX)
+	    kbr_log_journal_is_cheaper(log, READ_ONCE(log->unsynced_bytes)))
 		kbr_syncer_request(env->journal_syncer, &lj->sync, waiters);
 	else
 		kbr_syncer_request(env->syncer, &log->sync, waiters);

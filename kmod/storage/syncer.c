@@ -25,6 +25,11 @@
  * are those who were served before. So the leader is patient for
  * KBR_SYNC_TRIAL rounds now and then, and stays patient as long as that holds.
  * See kbr_sync_habit_note().
+ *
+ * Writers that bring many bytes are better served in halves: one half sends and
+ * appends while the disk writes the other, which gains more than the second
+ * flush costs. The slower a flush is, the more bytes that takes. Only the
+ * journal reports its bytes, since a sync of segments has a high fixed cost.
  */
 #include <linux/hrtimer.h>
 #include <linux/ktime.h>
@@ -51,6 +56,9 @@
 #define KBR_SYNC_TRIAL_WRITERS	4
 /* Patient mode ends if more than one in this many writers arrives during a sync. */
 #define KBR_SYNC_TRIAL_LATE	8
+/* Writers are served in halves from this many bytes on, but at least a byte per 2 ns of flush. */
+#define KBR_SYNC_HALVES_BYTES	(256U << 10)
+#define KBR_SYNC_BYTE_NS	2
 /* A request without a waiting writer is synced after this delay. */
 #define KBR_SYNC_LAZY_MS	10
 /* After n useless waits in a row, 2^n - 1 rounds do not wait. This is the limit of n. */
@@ -95,6 +103,8 @@ struct kbr_sync_batch {
  * @ended: where others wait for the end of a round
  * @batch: files of the current flush
  * @sync_ns: moving average of the time that a sync takes
+ * @fastest_ns: the shortest sync so far, which stands for the cost of a flush without bytes
+ * @bytes: size of the current round, if its targets report it
  * @last_end: when the last round ended
  * @misses: consecutive waits that too few writers joined
  * @skip: rounds that go without a window
@@ -117,6 +127,8 @@ struct kbr_syncer {
 	wait_queue_head_t ended;
 	struct kbr_sync_batch batch;
 	u64 sync_ns;
+	u64 fastest_ns;
+	u64 bytes;
 	ktime_t last_end;
 	unsigned int misses;
 	unsigned int skip;
@@ -255,6 +267,7 @@ static void kbr_syncer_sync(struct kbr_syncer *syncer)
 		kbr_file_sync_many(syncer->dir, batch->files, batch->errs, batch->n);
 	ns = ktime_to_ns(ktime_sub(ktime_get(), start));
 	syncer->sync_ns = syncer->sync_ns ? (syncer->sync_ns * 7 + ns) / 8 : ns;
+	syncer->fastest_ns = min_not_zero(syncer->fastest_ns, ns);
 	for (i = 0; i < batch->n; i++)
 		if (batch->errs[i] && !batch->owners[i]->err)
 			batch->owners[i]->err = batch->errs[i];
@@ -315,6 +328,26 @@ static void kbr_syncer_collect(struct kbr_syncer *syncer, struct kbr_sync_target
 	} while (n == room && !target->ops->sync);
 }
 
+void kbr_syncer_note_bytes(struct kbr_syncer *syncer, u32 bytes)
+{
+	syncer->bytes += bytes;
+}
+
+/**
+ * kbr_sync_expect() - the number of writers that the next round waits for
+ * @served: writers that the last round served
+ * @late: writers that arrived during it, which are taken to bring as many bytes each
+ * @bytes: its size
+ * @flush_ns: the cost of a flush without bytes
+ */
+unsigned int kbr_sync_expect(unsigned int served, unsigned int late, u64 bytes, u64 flush_ns)
+{
+	u64 many = max_t(u64, KBR_SYNC_HALVES_BYTES, flush_ns / KBR_SYNC_BYTE_NS);
+	unsigned int all = served + late;
+
+	return served && bytes * all >= many * served ? all / 2 : all;
+}
+
 static void kbr_syncer_round(struct kbr_syncer *syncer)
 {
 	struct kbr_sync_target *target, *tmp;
@@ -341,8 +374,9 @@ static void kbr_syncer_round(struct kbr_syncer *syncer)
 	syncer->served_ns += kbr_syncer_serving_locked(syncer);
 	syncer->serving_ns = -1;
 	late = syncer->joined;
-	syncer->expected = served + late;
+	syncer->expected = kbr_sync_expect(served, late, syncer->bytes, syncer->fastest_ns);
 	spin_unlock_irq(&syncer->lock);
+	syncer->bytes = 0;
 	kbr_sync_habit_note(&syncer->habit, served, late);
 	kbr_syncer_end(syncer, &done);
 }

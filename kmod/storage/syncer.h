@@ -117,6 +117,7 @@ struct kbr_sync_habit {
 };
 
 void kbr_sync_habit_note(struct kbr_sync_habit *habit, unsigned int served, unsigned int late);
+unsigned int kbr_sync_expect(unsigned int served, unsigned int late, u64 bytes, u64 flush_ns);
 
 /**
  * kbr_syncer_create() - create a group-commit worker for the logs in @dir; NULL if out of memory
@@ -141,6 +142,8 @@ void kbr_sync_target_init(struct kbr_sync_target *target, const struct kbr_sync_
  * Context: any that may take a spinlock.
  */
 void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *target, unsigned int waiters);
+/** kbr_syncer_note_bytes() - count @bytes for the running round; only from its callbacks */
+void kbr_syncer_note_bytes(struct kbr_syncer *syncer, u32 bytes);
 /**
  * kbr_syncer_flush() - wait until all that was requested for @target is done
  *

@@ -34,6 +34,7 @@ MODULE_PARM_DESC(crash_seeds, "how many seeds the crash simulation runs");
 #define CRASH_MODEL_MAX		2048
 #define CRASH_PRODUCERS		3
 #define CRASH_LIVES		3
+#define CRASH_LARGE_SEGMENT	(1U << 20)
 
 /* one batch that the log must or may hold */
 struct crash_entry {
@@ -558,7 +559,13 @@ static void crash_step(struct crash *c)
 			kbr_log_start(&c->fix->log), kbr_log_end(&c->fix->log),
 			kbr_log_synced(&c->fix->log), c->fix->log.stopped);
 	if (dice < 55) {
-		crash_append(c, false);
+		unsigned int n = 1;
+
+		/* Where a segment has room for them, bursts make large entries of the journal. */
+		if (c->fix->config.segment_bytes == CRASH_LARGE_SEGMENT && dice % 8 == 1)
+			n += crash_below(c, 80);
+		while (n-- && !c->what)
+			crash_append(c, false);
 		/* A log needs a run of small syncs to fill the journal. */
 		if (c->fix->journal && dice % 2)
 			crash_sync(c);
@@ -638,6 +645,10 @@ static const char *crash_run(struct kunit *test, u64 seed)
 	c.fix = fix_alloc(seed);
 	KUNIT_ASSERT_TRUE(test, c.model && c.fix);
 	c.fix->config.segment_bytes = 4096U << crash_below(&c, 4);
+	if (seed % 16 == 1) {
+		c.fix->config.segment_bytes = CRASH_LARGE_SEGMENT;
+		c.fix->lap_blocks = 128;
+	}
 	c.fix->config.index_interval_bytes = 64U << crash_below(&c, 7);
 	c.fix->config.retention_ms = -1;
 	if (seed % 3)

@@ -381,24 +381,67 @@ static void journal_test_checkpoint(struct kunit *test)
 	journal_crash_and_check(jt);
 }
 
-/* A large append goes to its segment, with the small ones before it; the next small one goes on from there. */
+/* Append a batch whose value has @kib KiB, and request no sync. */
+static void journal_append(struct journal_test *jt, unsigned int p, unsigned int kib)
+{
+	char *value = kunit_kzalloc(jt->tb->test, (kib << 10) + 1, GFP_KERNEL);
+
+	KUNIT_ASSERT_NOT_NULL(jt->tb->test, value);
+	memset(value, 'a' + jt->acked[p] % 26, kib << 10);
+	KUNIT_ASSERT_EQ(jt->tb->test, kbr_test_produce(journal_part(jt, p), value, KBR_ACKS_LEADER),
+			jt->acked[p]++);
+	kunit_kfree(jt->tb->test, value);
+}
+
+/*
+ * Give each of @parts logs @batches of @kib KiB for one round, and cut the power after it. Returns
+ * whether the last of these logs used the journal.
+ */
+static bool journal_takes(struct journal_test *jt, unsigned int parts, unsigned int batches,
+			  unsigned int kib)
+{
+	struct kbr_log_env *env = &jt->broker->env;
+	struct kbr_syncer *syncer = env->syncer;
+	unsigned int p, i;
+	u32 lap_end;
+	bool takes = false;
+
+	env->journal.file_max = KBR_JOURNAL_FILE_MAX;
+	for (p = 0; p < parts; p++)
+		journal_enter(jt, p);
+	for (p = 0; p < parts; p++)
+		kbr_log_wait_syncs(&journal_part(jt, p)->log);
+	/* Without a syncer, the appends request no sync. */
+	WRITE_ONCE(env->syncer, NULL);
+	for (p = 0; p < parts; p++)
+		for (i = 0; i < batches; i++)
+			journal_append(jt, p, kib);
+	WRITE_ONCE(env->syncer, syncer);
+	lap_end = env->journal.lap[env->journal.active].end;
+	for (p = parts; p--;) {
+		kbr_log_request_sync(&journal_part(jt, p)->log, 1);
+		kbr_log_wait_syncs(&journal_part(jt, p)->log);
+		if (p == parts - 1)
+			takes = env->journal.lap[env->journal.active].end > lap_end;
+	}
+	journal_cut_power(jt);
+	journal_start(jt);
+	for (p = 0; p < parts; p++)
+		KUNIT_EXPECT_EQ(jt->tb->test, kbr_log_end(&journal_part(jt, p)->log), jt->acked[p]);
+	return takes;
+}
+
+/* The journal takes many small batches of a log, unless that writes too many bytes twice. */
 static void journal_test_large(struct kunit *test)
 {
 	struct journal_test *jt = test->priv;
-	struct kbr_log *log = &journal_part(jt, 0)->log;
-	char value[32];
 
-	journal_enter(jt, 0);
-	kbr_ram_hold_syncs(jt->tb->dir, true);
-	while (READ_ONCE(log->unsynced_bytes) <= 2 * KBR_JOURNAL_ENTRY_MAX) {
-		snprintf(value, sizeof(value), "%lld in 0", jt->acked[0]++);
-		KUNIT_ASSERT_GE(test, kbr_test_produce(journal_part(jt, 0), value, KBR_ACKS_LEADER), 0LL);
-	}
-	kbr_ram_hold_syncs(jt->tb->dir, false);
-	kbr_log_wait_syncs(log);
-	KUNIT_EXPECT_EQ(test, READ_ONCE(log->flushed), jt->acked[0]);
-	journal_enter(jt, 0);
-	journal_crash_and_check(jt);
+	KUNIT_EXPECT_TRUE(test, journal_takes(jt, 1, 5, 16));
+	KUNIT_EXPECT_TRUE(test, journal_takes(jt, 1, 23, 16));
+	KUNIT_EXPECT_FALSE(test, journal_takes(jt, 1, 25, 16));
+	KUNIT_EXPECT_FALSE(test, journal_takes(jt, 1, 1, 80));
+	KUNIT_EXPECT_TRUE(test, journal_takes(jt, JOURNAL_PARTS, 5, 16));
+	KUNIT_EXPECT_FALSE(test, journal_takes(jt, 6, 20, 16));
 }
 
 /* The records that a cut has removed neither return nor overwrite their successors. */

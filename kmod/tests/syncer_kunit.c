@@ -292,6 +292,20 @@ static void syncer_habit(struct kunit *test)
 	KUNIT_EXPECT_LE(test, syncer_habit_run(&habit, 10000, 3, 0), 2 * 16);
 }
 
+/* A round waits for half of the writers only if their bytes outweigh a second flush. */
+static void syncer_halves(struct kunit *test)
+{
+	const u64 fast = 200 * NSEC_PER_USEC, slow = 5 * NSEC_PER_MSEC;
+
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(30, 0, 80 << 10, fast), 30);
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(30, 0, 480 << 10, fast), 15);
+	/* The halves stay apart. */
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(15, 15, 240 << 10, fast), 15);
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(30, 0, 480 << 10, slow), 30);
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(30, 0, 8 << 20, slow), 15);
+	KUNIT_EXPECT_EQ(test, kbr_sync_expect(0, 30, 4096, fast), 30);
+}
+
 /* Nobody waits: it is synced all the same, a little later, with others. */
 static void syncer_lazy(struct kunit *test)
 {
@@ -521,6 +535,7 @@ static struct kunit_case syncer_tests[] = {
 	KUNIT_CASE(syncer_group_one),
 	KUNIT_CASE(syncer_group_many),
 	KUNIT_CASE(syncer_habit),
+	KUNIT_CASE(syncer_halves),
 	KUNIT_CASE(syncer_lazy),
 	KUNIT_CASE(syncer_errors),
 	KUNIT_CASE(syncer_thousands),

@@ -127,7 +127,7 @@ int fix_commit(struct fix *fix)
 	if (!fix->journal)
 		return kbr_log_sync_now(log);
 	journal->join_syncs = 0;
-	journal->file_max = 12 * max_t(u32, PAGE_SIZE, KBR_JOURNAL_BLOCK_MIN);
+	journal->file_max = (fix->lap_blocks ?: 12) * max_t(u32, PAGE_SIZE, KBR_JOURNAL_BLOCK_MIN);
 	/* The flusher is slow: it comes to a lap when both have ended. */
 	if (!journal->open && log->token)
 		fix_round(fix, &log->flush);

@@ -51,6 +51,7 @@ struct fix_batch {
  * @opened: it is
  * @replica: it is opened as one of several replicas
  * @journal: fix_commit() uses a journal, whose laps are short
+ * @lap_blocks: the size of a journal file, if it is not to be the usual few blocks
  * @report: of the last open
  * @buf: FIX_BUF_SIZE bytes: batches to append
  * @len: bytes used of it
@@ -66,6 +67,7 @@ struct fix {
 	bool opened;
 	bool replica;
 	bool journal;
+	u32 lap_blocks;
 	struct kbr_log_report report;
 	u8 *buf;
 	size_t len;
