@@ -116,9 +116,11 @@ static void fork_with_pipes(struct session *s)
 	for (int i = 0; i < 3; i++)
 		if (pipe2(pipes[i], O_CLOEXEC))
 			err(1, "cannot create a pipe");
-	/* Each time that a pipe is full, the kernel must switch processes, which is expensive. */
-	for (int i = 0; i < 2; i++)
-		fcntl(pipes[i][0], F_SETPIPE_SZ, 2 * KS_INPUT_MAX);
+	/*
+	 * A full pipe costs a switch of processes. That of the output stays small all the same: a
+	 * consumer acknowledges what is in it, and an error message would overtake it.
+	 */
+	fcntl(pipes[STDIN_FILENO][0], F_SETPIPE_SZ, 2 * KS_INPUT_MAX);
 	s->pid = must_fork();
 	for (int i = 0; i < 3; i++) {
 		s->fds[i] = pipes[i][i == 0];
