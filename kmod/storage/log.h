@@ -235,6 +235,7 @@ struct kbr_log_border {
  * @token: id of the log's journal entries, which names its journal marker file (perhaps on disk); 0 if there is none
  *	(READ_ONCE; written under @tail)
  * @journalling: enum kbr_journalling (READ_ONCE; written under @tail)
+ * @had_large: an append since the last sync of its segments exceeded KBR_JOURNAL_SMALL (READ_ONCE)
  * @small_syncs: small syncs of its segments since the last checkpoint (READ_ONCE)
  * @flushing: the thread that is syncing the segments, an enum kbr_flushing; 0 none (@tail)
  * @flush_again: mask of the syncers that found @flushing set and must run again (@tail)
@@ -351,6 +352,7 @@ struct kbr_log {
 	struct kbr_producer_table *producers;
 	struct kbr_txn_open txns;
 	struct kbr_prealloc prealloc;
+	bool had_large;
 	struct kbr_epoch_cache __rcu *epochs;
 	struct kbr_index_tail *index_tail;
 	struct kbr_sync_target sync;
@@ -830,7 +832,7 @@ struct kbr_log_pos {
  * @next: offset after the last batch
  * @next_pos: a reader's place after it
  * @end: the end of its segment
- * @cuts: kbr_segment.cuts when it was mapped
+ * @cuts: kbr_files.cuts when it was mapped
  */
 struct kbr_log_slice {
 	struct kbr_file *file;

@@ -471,8 +471,8 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 	/* Start writeback before publishing, so that its error is recorded before a round covers these bytes. */
 	if (unlikely(a->len > KBR_JOURNAL_SMALL) && a->append->syncs)
 		kbr_file_start_sync(files->log, seg->size, a->len);
-	if (unlikely(a->len > KBR_JOURNAL_SMALL) && kbr_log_journal(log))
-		WRITE_ONCE(log->journal->large_end, a->end);
+	if (unlikely(a->len > KBR_JOURNAL_SMALL))
+		WRITE_ONCE(log->had_large, true);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
 }

@@ -184,7 +184,6 @@ enum kbr_journalling {
  * @first: base offset of the oldest segment with entries under the current kbr_log.token; S64_MAX none (log->tail)
  * @owner: kbr_journal_owner() of the log; 0 if that is not known
  * @fixed: see kbr_log_await_replay(); otherwise 0
- * @large_end: the log end after its last append of more than KBR_JOURNAL_SMALL (READ_ONCE)
  * @member: tracks the log's journal entries that are not yet durable in its segments
  * @marker: the log's new marker file while it is being synced; belongs to the worker of kbr_log_env.syncer
  */
@@ -199,7 +198,6 @@ struct kbr_log_journal {
 	s64 first;
 	u64 owner;
 	s64 fixed;
-	s64 large_end;
 	struct kbr_journal_member member;
 	struct kbr_file *marker;
 };

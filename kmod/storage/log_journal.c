@@ -58,8 +58,7 @@ bool kbr_log_journal_is_cheaper(struct kbr_log *log, u64 bytes)
 {
 	if (bytes <= KBR_JOURNAL_SMALL)
 		return true;
-	return bytes <= KBR_LOG_ENTRY_MAX &&
-	       READ_ONCE(log->journal->large_end) <= kbr_log_synced(log) &&
+	return bytes <= KBR_LOG_ENTRY_MAX && !READ_ONCE(log->had_large) &&
 	       !kbr_log_env_exceeds(log->env,
 				    div_u64(KBR_LOG_ENTRY_BACKLOG * KBR_LOG_ENTRY_MAX, bytes));
 }
@@ -295,9 +294,13 @@ void kbr_log_end_joining(struct kbr_log *log, int err)
 
 void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes)
 {
+	u64 most = READ_ONCE(log->had_large) ? KBR_JOURNAL_SMALL : 2 * KBR_JOURNAL_SMALL;
 	u8 syncs = READ_ONCE(log->small_syncs);
 
-	if (!bytes || bytes > 2 * KBR_JOURNAL_SMALL || !kbr_log_may_journal(log))
+	/* A large append during this sync belongs to the next one. */
+	if (READ_ONCE(log->unsynced_bytes) <= KBR_JOURNAL_SMALL)
+		WRITE_ONCE(log->had_large, false);
+	if (!bytes || bytes > most || !kbr_log_may_journal(log))
 		return;
 	WRITE_ONCE(log->small_syncs, min_t(unsigned int, syncs + 1, U8_MAX));
 	kbr_journal_note_small_sync(&log->env->journal);

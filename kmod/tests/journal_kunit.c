@@ -444,6 +444,20 @@ static void journal_test_large(struct kunit *test)
 	KUNIT_EXPECT_FALSE(test, journal_takes(jt, 6, 20, 16));
 }
 
+/* A journal that could take none of the appends would only cost room. */
+static void journal_test_only_large(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	for (int i = 0; i < KBR_JOURNAL_CREATE_SYNCS + 2; i++) {
+		journal_append(jt, 0, 65);
+		kbr_log_request_sync(&journal_part(jt, 0)->log, 1);
+		kbr_log_wait_syncs(&journal_part(jt, 0)->log);
+	}
+	flush_work(&jt->broker->env.journal.work);
+	KUNIT_EXPECT_FALSE(test, READ_ONCE(jt->broker->env.journal.open));
+}
+
 /* The records that a cut has removed neither return nor overwrite their successors. */
 static void journal_test_cut(struct kunit *test)
 {
@@ -837,6 +851,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_budget),
 	KUNIT_CASE(journal_test_checkpoint),
 	KUNIT_CASE(journal_test_large),
+	KUNIT_CASE(journal_test_only_large),
 	KUNIT_CASE(journal_test_cut),
 	KUNIT_CASE(journal_test_removed),
 	KUNIT_CASE(journal_test_failed_flush),

@@ -22,7 +22,7 @@
 /* Of each kind of sync */
 #define ROUNDS		12
 #define TRIES		(20 * ROUNDS)
-/* Bytes of a line. Syncs of more than 64 KiB never use the journal, and do not make the broker create one. */
+/* Bytes of a line. An append of more than 64 KiB neither uses the journal nor leads to one. */
 #define LARGE		(65 * 1024)
 #define SMALL		8
 
