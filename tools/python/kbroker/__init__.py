@@ -18,17 +18,20 @@ if sys.version_info < (3, 15):  # noqa: UP036
                       f"{sys.version.split()[0]}")
 
 from ._cancel import acancel, cancel
+# With the keyword "lazy", an old Python would not get as far as that message.
+__lazy_modules__ = ["kbroker._job", "kbroker._member", "kbroker._transaction", "kbroker._worker"]
+
 from ._consumer import Consumer
 from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker,
                       NotOrdered, PartitionsLost, RecordTooLarge, RecordsLost, Stuck, TopicGone,
                       TopicNotFound, TransactionAborted, Unavailable)
+from ._job import Job
+from ._member import Member
 from ._producer import Producer
 from ._reader import Record
 from ._receipt import Receipt
-lazy from ._job import Job
-lazy from ._member import Member
-lazy from ._transaction import Transaction
-lazy from ._worker import Worker
+from ._transaction import Transaction
+from ._worker import Worker
 
 __version__ = "0.8.0"
 __all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered",
