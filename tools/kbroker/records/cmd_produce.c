@@ -366,7 +366,9 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 	while (p->left > 0 && !atomic_load_explicit(&p->error, memory_order_relaxed)) {
 		/* The copy of --tee is flushed before a wait. */
 		got = kb_input_next(&p->in, p->tee && __fpending(stdout) ? 0 : -1, &text, &len);
-		if (got == KB_INPUT_IDLE && (!p->tee || (ret = kb_out_check()) == KB_OK))
+		if (got == KB_INPUT_IDLE && p->tee)
+			ret = kb_out_check();
+		if (got == KB_INPUT_IDLE && ret == KB_OK)
 			continue;
 		if (got == KB_INPUT_ERROR)
 			ret = kb_fail(p->in.error, NULL, "cannot read %s: %s", name, strerror(p->in.error));

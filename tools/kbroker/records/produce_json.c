@@ -106,8 +106,11 @@ static int read_all(struct source *s, int fd, char *buf, struct kb_progress *pr)
 			kb_split_end(&s->reader.split);
 		if (!n || !kb_split_feed(&s->reader.split, buf, (size_t)n))
 			break;
-		if (p->tee && (s->status = kb_out_check()) != KB_OK)
-			break;
+		if (p->tee) {
+			s->status = kb_out_check();
+			if (s->status != KB_OK)
+				break;
+		}
 		p->input_done += (uint64_t)n;
 		if (pr->on)
 			kb_produce_progress(p, pr);
