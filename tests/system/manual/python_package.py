@@ -98,8 +98,8 @@ def examples():
 
 def imports():
     program = ("import sys, kbroker; kbroker.Producer, kbroker.Consumer; "
-               "print(*{'shutil', 'traceback', 'kbroker._worker'} & sys.modules.keys())")
-    equal("a producer or a consumer starts without the modules that only others need",
+               "print(*{'shutil', 'traceback'} & sys.modules.keys())")
+    equal("the package starts without the large modules that it seldom needs",
           subprocess.check_output((sys.executable, "-BSc", program), text=True,
                                   cwd=f"{TOP}/tools/python"), "\n")
 

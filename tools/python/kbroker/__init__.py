@@ -18,9 +18,6 @@ if sys.version_info < (3, 15):  # noqa: UP036
                       f"{sys.version.split()[0]}")
 
 from ._cancel import acancel, cancel
-# With the keyword "lazy", an old Python would not get as far as that message.
-__lazy_modules__ = ["kbroker._job", "kbroker._member", "kbroker._transaction", "kbroker._worker"]
-
 from ._consumer import Consumer
 from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker,
                       NotOrdered, PartitionsLost, RecordTooLarge, RecordsLost, Stuck, TopicGone,
