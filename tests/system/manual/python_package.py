@@ -98,8 +98,8 @@ def examples():
 
 def imports():
     program = ("import sys, kbroker; kbroker.Producer, kbroker.Consumer; "
-               "print(*{'shutil', 'traceback'} & sys.modules.keys())")
-    equal("the package starts without the large modules that it seldom needs",
+               "print(*{'shutil'} & sys.modules.keys())")
+    equal("the package starts without shutil, which is large and seldom needed",
           subprocess.check_output((sys.executable, "-BSc", program), text=True,
                                   cwd=f"{TOP}/tools/python"), "\n")
 

@@ -2,6 +2,7 @@
 """Telling a program that is interrupted from a job that fails."""
 import signal
 import sys
+from traceback import walk_tb
 
 
 def is_cancellation(error: BaseException | None) -> bool:
@@ -18,7 +19,4 @@ def is_interrupt(error: BaseException | None) -> bool:
         return isinstance(error, KeyboardInterrupt)
     handlers = map(signal.getsignal, (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT))
     codes = [getattr(getattr(handler, "func", handler), "__code__", None) for handler in handlers]
-    entry = error.__traceback__
-    while entry and entry.tb_frame.f_code not in codes:
-        entry = entry.tb_next
-    return entry is not None
+    return any(frame.f_code in codes for frame, _ in walk_tb(error.__traceback__))
