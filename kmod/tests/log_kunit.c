@@ -252,7 +252,7 @@ static void log_truncates(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 30LL);
 }
 
-/* A response that is half sent must not go on with the batches that have replaced its own. */
+/* A response that is half sent must not send the batches that have replaced its own. */
 static void log_truncates_under_a_slice(struct kunit *test)
 {
 	struct kbr_log_pos pos = { .offset = 0 };

@@ -85,7 +85,7 @@ def signals(name):
     process = blocked(name, "--from-beginning", "--delimiter", ",\n")
     process.terminate()
     output = process.communicate(timeout=50)[0]
-    equal("a reader that goes on gets whole records", (process.returncode, output[-2:]),
+    equal("a reader that resumes gets whole records", (process.returncode, output[-2:]),
           (0, b",\n"))
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Runs inside the user-mode kernel, and prints the result of the function that it is told."""
+"""Runs inside the user-mode kernel, and prints the result of the function in its argument."""
 import ctypes
 import errno
 import json

@@ -123,7 +123,7 @@ static void send_input(int fd, struct input *input)
 		input->len = 0;
 }
 
-/* One read gets no more than the pipe holds. Only a full pipe grows, since pipes have a quota. */
+/* A read returns at most the pipe's size. Only a full pipe is enlarged, as pipes have a quota. */
 static void enlarge_input_pipe(ssize_t got)
 {
 	if (got >= PIPE_BUF && got < KS_INPUT_MAX && got == fcntl(STDIN_FILENO, F_GETPIPE_SZ))

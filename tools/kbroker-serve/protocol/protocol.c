@@ -64,7 +64,7 @@ static bool receive_body(int fd, char *body, size_t len)
 	size_t done = n < 0 ? 0 : n;
 
 	body[len] = '\0';
-	/* This reads a pipe, goes on after a signal, or meets the error again. */
+	/* If recv() was short or failed, as on a pipe, read() gets the rest or the error. */
 	return ks_read_all(fd, body + done, len - done);
 }
 
