@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "log.h"
 #include "oom.h"
 #include "service.h"
@@ -28,7 +29,8 @@ static void exit_with_usage(const struct kt_service *service, int status)
 		"usage: kbroker-%s [--daemon] [--supervised]\n\n%s\n"
 		"      --daemon       run in the background after startup, and log to syslog\n"
 		"      --supervised   exit with status 4 after SIGTERM or SIGINT\n"
-		"  -h, --help         show this text\n", service->name, service->about);
+		"  -h, --help         show this text\n"
+		"      --version      show the version\n", service->name, service->about);
 	exit(status);
 }
 
@@ -39,12 +41,15 @@ static bool read_options(struct kt_service *service, int argc, char **argv)
 		{ "daemon", no_argument, NULL, 'D' },
 		{ "supervised", no_argument, NULL, 'S' },
 		{ "help", no_argument, NULL, 'h' },
+		{ "version", no_argument, NULL, 'V' },
 		{ 0 }
 	};
 	bool background = false;
 	int opt;
 
 	while ((opt = getopt_long(argc, argv, "h", options, NULL)) >= 0) {
+		if (opt == 'V')
+			exit(printf("kbroker-%s " KBR_VERSION "\n", service->name) < 0);
 		if (opt != 'D' && opt != 'S')
 			exit_with_usage(service, opt == 'h' ? 0 : 2);
 		background |= opt == 'D';

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "announce.h"
+#include "cli/served.h"
 #include "kbroker.h"
 #include "kbroker-serve/base/confine.h"
 #include "kbroker-serve/base/control.h"
@@ -361,11 +362,17 @@ static void print_errors(char *text)
 	}
 }
 
+/* The guest's advice names "kbroker", which the host may not have. */
 static void pass_errors(const char *guests)
 {
-	char *text = ks_copies_rename(guests);
+	char *text = ks_copies_rename(guests), *via = kb_served_via(kb_program()), *advice;
 
-	print_errors(text);
+	kb.via = via;
+	advice = kb_advice(text);
+	kb.via = NULL;
+	print_errors(advice);
+	free(advice);
+	free(via);
 	free(text);
 }
 

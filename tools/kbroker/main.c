@@ -171,14 +171,12 @@ static void spell_choices(const char *args, int argc, char **argv)
 	}
 }
 
-static char *via_words(const char *program)
+static int print_version(void)
 {
-	const char *data = kb_opt_get("data"), *port = kb_opt_get("port");
-
-	if (data)
-		return kb_asprintf(strchr(data, ' ') ? "%s --data \"%s\"" : "%s --data %s", program,
-				   data);
-	return kb_asprintf("%s%s%s", program, port ? " --port " : "", port ?: "");
+	if (kb.json)
+		return kb_cmds_version->run(0, NULL);
+	printf("%s %s\n", program_invocation_short_name, KB_VERSION);
+	return kb_out_check();
 }
 
 /* All other commands can rely on the loaded module's features. */
@@ -225,6 +223,10 @@ static int run_command(int argc, char **argv)
 		ret = KB_OK;
 		goto out;
 	}
+	if (kb_opt_has("version")) {
+		ret = print_version();
+		goto out;
+	}
 	if (n < min)
 		ret = kb_usage("missing argument: expected %s", kb.cmd->args);
 	else if (max >= 0 && n > max)
@@ -233,7 +235,7 @@ static int run_command(int argc, char **argv)
 	if (ret != KB_OK)
 		goto out;
 	if (chooses_broker)
-		kb.via = via_words(kb_program());
+		kb.via = kb_served_via(kb_program());
 	spell_choices(kb.cmd->args, n, words);
 	if (inside && kb.object->cmds != kb_cmds_help && kb.object->cmds != kb_cmds_completion)
 		ret = kb_serve_inside(inside, n, words);
@@ -283,7 +285,7 @@ static int find_serve_command(int *n, char **words)
 		return KB_USAGE;
 	free(rest);
 	kb.cmd = kb_cmd_find(kb.object, "exec");
-	kb.via = via_words(kb.is_serve ? "kbroker-serve" : "kbroker serve");
+	kb.via = kb_served_via(kb.is_serve ? "kbroker-serve" : "kbroker serve");
 	kb.is_serve = false;
 	kb.cmd = NULL;
 	kb.object = kb_object_find(word);
@@ -308,6 +310,8 @@ static int run(int argc, char **argv)
 	if (!n) {
 		if (kb_opt_has("help")) {
 			kb_help_all(stdout);
+		} else if (kb_opt_has("version")) {
+			ret = print_version();
 		} else {
 			kb_help_all(stderr);
 			ret = KB_USAGE;

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/version.h"
 #include "common/helper.h"
 #include "common/notify.h"
 #include "daemon.h"
@@ -74,7 +75,8 @@ static const char usage[] =
 	"      --survey             print which nodes answer, and what a rescue of these or of the\n"
 	"                           named ones may lose\n"
 	"      --tls-conf FILE      with --ask or --probe: use the settings for TLS in this file\n"
-	"  -h, --help               show this text\n";
+	"  -h, --help               show this text\n"
+	"      --version            show the version\n";
 
 void kbd_log(const char *fmt, ...)
 {
@@ -377,6 +379,7 @@ int main(int argc, char **argv)
 		{ "survey", no_argument, NULL, 'S' },
 		{ "tls-conf", required_argument, NULL, 't' },
 		{ "help", no_argument, NULL, 'h' },
+		{ "version", no_argument, NULL, 'V' },
 		{ 0 }
 	};
 	const char *dir = NULL, *address = NULL, *cluster = NULL, *file = NULL, *tls = NULL;
@@ -414,6 +417,8 @@ int main(int argc, char **argv)
 		case 't':
 			tls = optarg;
 			break;
+		case 'V':
+			return puts("kbrokerd " KBR_VERSION) < 0;
 		case 'h':
 			fputs(usage, stdout);
 			return 0;

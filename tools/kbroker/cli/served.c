@@ -50,6 +50,16 @@ bool kb_is_served(void)
 	return !access(KB_GUEST_MARK, F_OK);
 }
 
+char *kb_served_via(const char *program)
+{
+	const char *data = kb_opt_get("data"), *port = kb_opt_get("port");
+
+	if (data)
+		return kb_asprintf(strchr(data, ' ') ? "%s --data \"%s\"" : "%s --data %s", program,
+				   data);
+	return kb_asprintf("%s%s%s", program, port ? " --port " : "", port ?: "");
+}
+
 static bool has_nodes(void)
 {
 	return !access(KB_GUEST_MARK "." KB_BROKER_DEFAULT "2", F_OK);

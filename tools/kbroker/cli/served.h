@@ -11,6 +11,9 @@
 /** kb_is_served() - whether this process runs inside kbroker-serve, which has no systemd */
 bool kb_is_served(void);
 
+/** kb_served_via() - @program with the option that chooses this broker, for kb.via; allocated */
+char *kb_served_via(const char *program);
+
 /**
  * kb_served_command() - adapt the command of a finding to kbroker-serve
  * @command: the allocated command, which is freed if it is replaced; or NULL

@@ -61,6 +61,7 @@ const struct kb_opt kb_global_opts[] = {
 	{ "color", 0, "auto|always|never", "use colour (default: auto, which is on a terminal)" },
 	{ "quiet", 'q', NULL, "suppress progress and notes" },
 	{ "help", 'h', NULL, "show help" },
+	{ "version", 0, NULL, "show the version of this program" },
 	{ 0 }
 };
 

@@ -174,6 +174,15 @@ def _candidates() -> Iterator[str]:
         yield os.path.join(os.path.dirname(directory), "lib", SONAME)
 
 
+def _remedy() -> str:
+    if shutil.which("kbroker-serve") and not os.path.exists("/sys/module/kbroker"):
+        return ("With kbroker-serve, this package works only inside: start the broker with "
+                "--host-files, and run your program with 'kbroker-serve exec'. On the host, use "
+                "a Kafka client, 'kbroker-serve work' or 'kbroker-serve transform'")
+    return ("Install the package libkbroker0, or run 'make tools' in a clone of kbroker and set "
+            f"KBROKER_LIBRARY to its build/tools/{SONAME}")
+
+
 @functools.cache
 def library() -> ctypes.CDLL:
     """Load the first library that has all functions."""
@@ -189,8 +198,8 @@ def library() -> ctypes.CDLL:
             reasons.append(str(error))
         except AttributeError as error:
             reasons.append(f"{error}, so it is too old")
-    raise LibraryNotFound(errno.ENOENT, f"cannot load libkbroker ({'; '.join(reasons)}). Install the package libkbroker0, or "
-                          f"run 'make tools' in a clone of kbroker and set KBROKER_LIBRARY to its build/tools/{SONAME}")
+    raise LibraryNotFound(errno.ENOENT,
+                          f"cannot load libkbroker ({'; '.join(reasons)}). {_remedy()}")
 
 
 def repeat(function: Callable[..., int], *arguments: object) -> int:
