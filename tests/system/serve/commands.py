@@ -7,9 +7,8 @@ import re
 import select
 import shutil
 import signal
-import textwrap
 
-from serve_lib import (AS_USER, BUILD, HOME, PATIENCE, TOP, WORK, Broker, call, directory, ends,
+from serve_lib import (AS_USER, BUILD, HOME, PATIENCE, WORK, Broker, call, directory, ends,
                        run, spawn, write)
 from tap import equal, say
 
@@ -119,7 +118,7 @@ def paths(broker):
         ends(f"{words} is refused", call(*words.split()), 1, UNSHARED)
     ends("so is a dangling link", call("backup", "mine/dangling"), 1, "cannot follow")
     for program in ("cat", "./file"):
-        ends(f"and the program {program}", call("work", "t", program), 1, "--host-files")
+        ends(f"and the program {program}", call("transaction", "run", program), 1, "--host-files")
     for path, cwd in (("mine/file", "."), ("link/file", "."), ("../mine/file", "bin")):
         equal(f"{path} is read", call("produce", "a", path, cwd=cwd), (0, "", ""))
     equal("as the host has it", broker.sh("cat /dev/kbroker/a/all.now").split(), ["shared"] * 3)
@@ -144,27 +143,25 @@ def main():
         paths(broker)
 
 
-def jobs():
-    """The recipe of serve/run.rst, as it stands there."""
-    section = (TOP / "Documentation/serve/run.rst").read_text().split("\nRun queue workers\n")[1]
-    start, *commands = textwrap.dedent(re.search(r"::\n\n((?:  .*\n)+)", section)[1]).splitlines()
-    write(directory("app") / "job.py", "import sys\nopen('done', 'a').write(sys.stdin.read())\n")
-    with Broker(*start.rstrip("& ").split()[1:], cwd="app"):
-        ends("the manual's worker runs",
-             shell("\n".join(commands).replace(" work ", " work --count 1 "), cwd="app"), 0, "")
-        equal("and has done its job on the host", (HOME / "app/done").read_text().strip(), "hello")
-        call("topic", "create", "loud")
-        ends("a transform runs the host's program",
-             call("transform", "jobs", "loud", "-G", "g", "--idle", "1ms", "tr", "a-z", "A-Z"), 0, "")
-        ends("and commits its output", call("consume", "loud", "-o", "0", "-e"), 0, "HELLO")
-        call("topic", "create", "many", "--partitions", "1")
-        call("exec", "bash", "-c", "seq 100 >/dev/kbroker/many/0")
-        ends("an output of 100 MB fits into the default memory",
-             call("transform", "many", "loud", "-G", "m", "-z", "lz4", "--idle", "1ms", "sh", "-c",
-                  "n=$(wc -l); yes $(printf %099999d 0) | head -n $((10 * n))"), 0, "")
-        ends("--host-files shares no data", call("produce", "jobs", "/etc/passwd"), 1, UNSHARED)
-        ends("a directory whose files would be lost is named",
-             call("transaction", "run", "sh", "-c", "exit 7"), 7, "directory is not shared")
+def programs():
+    with Broker("--host-files", "--topic", "t"):
+        ends("--host-files shares no data", call("produce", "t", "/etc/passwd"), 1, UNSHARED)
+        ends("a transaction runs the host's program",
+             call("transaction", "run", "sh", "-c", "exit 7"), 7, "")
 
 
-run(main, jobs)
+def versions():
+    for name in ("kbroker", "kbroker-serve", "kbroker-mirror", "kbrokerd", "kbroker-tlsd",
+                 "kbroker-tokend"):
+        ends(f"{name} tells its version", call("--version", program=[BUILD / "tools" / name]), 0,
+             rf"\A{name} \d+\.\d+\.\d+\n\Z")
+
+
+def advice():
+    setup = "kbroker topic create t --config min.insync.replicas=2"
+    with Broker("--port", 9093, "--setup", setup) as broker:
+        say("'kbroker-serve --port 9093 topic alter" in broker.said(),
+            "the start's advice names a command that the host has", broker.said())
+
+
+run(main, programs, versions, advice)

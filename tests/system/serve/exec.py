@@ -54,6 +54,14 @@ def pipes(broker):
     equal("a closed pipe ends exec", process.wait(PATIENCE), 128 + signal.SIGPIPE)
 
 
+def background(broker):
+    process = spawn("exec", "bash", "-c", "mkfifo /run/late; cat /run/late >&2 & echo own; exit 7")
+    equal("exec ends with its command, although a background process has its output",
+          (process.wait(PATIENCE), process.stdout.read()), (7, "own\n"))
+    broker.sh("echo late >/run/late")
+    equal("and that output still arrives", process.stderr.read(), "late\n")
+
+
 def large_input(broker):
     """The guest reads no input while it waits to send output."""
     data = os.urandom(16 * MIB)
@@ -181,6 +189,7 @@ def main():
     broker = Broker("--data", directory("data"), "--topic", "t")
     pipes(broker)
     large_input(broker)
+    background(broker)
     restart(broker)
     signals(broker)
     terminal()

@@ -28,6 +28,8 @@
 /* An emulated cluster takes longer than that to start. */
 #define QEMU_WAIT_MS	120000
 #define NOTICE_SECONDS	5
+/* A worker needs three signals to kill its commands. This is the way out if the broker hangs. */
+#define AGENT_SIGNALS	4
 
 enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
 
@@ -47,7 +49,15 @@ struct input {
 	bool is_wanted;
 };
 
+volatile sig_atomic_t ks_client_signals;
+
+static const int caught_signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
 static int signal_pipe[2] = { -1, -1 };
+static int signals_max = 1;
+static pid_t own_pid;
+static sigset_t passed_signals;
+/* Whether background processes inside keep the command's output and its errors open */
+static bool stays_open[2];
 static struct termios saved_modes;
 static bool has_terminal, is_raw, passes_input, follows_output, has_signalled;
 
@@ -57,13 +67,16 @@ static void restore_terminal(void)
 		tcsetattr(STDIN_FILENO, TCSADRAIN, &saved_modes);
 }
 
-/* The command gets the first signal. The second one ends this process, and hangs the command up. */
+/* The command gets the first signals. A further one ends this process, and hangs the command up. */
 static void on_signal(int number)
 {
-	static volatile sig_atomic_t count;
 	int err = errno;
 
-	if ((number != SIGWINCH && count++) || write(signal_pipe[1], &(char){ number }, 1) < 0) {
+	/* An agent's child shares this memory until it executes its program. */
+	if (getpid() != own_pid)
+		return;
+	if ((number != SIGWINCH && ks_client_signals++ >= signals_max) ||
+	    write(signal_pipe[1], &(char){ number }, 1) < 0) {
 		restore_terminal();
 		_exit(128 + number);
 	}
@@ -73,16 +86,16 @@ static void on_signal(int number)
 /* Until the command runs, Ctrl-C simply ends this process. */
 static void take_over(void)
 {
-	static const int passed[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
 	struct termios modes = saved_modes;
 
 	if (signal_pipe[0] >= 0 || pipe2(signal_pipe, O_CLOEXEC))
 		return;
+	own_pid = getpid();
 	cfmakeraw(&modes);
 	is_raw = has_terminal && passes_input && !tcsetattr(STDIN_FILENO, TCSADRAIN, &modes);
-	for (size_t i = 0; i < ARRAY_SIZE(passed); i++)
-		if (signal(passed[i], on_signal) == SIG_IGN)
-			signal(passed[i], SIG_IGN);
+	for (size_t i = 0; i < ARRAY_SIZE(caught_signals); i++)
+		if (signal(caught_signals[i], on_signal) == SIG_IGN)
+			signal(caught_signals[i], SIG_IGN);
 }
 
 static void send_window(int fd)
@@ -96,6 +109,7 @@ static void send_window(int fd)
 static void send_signal(int fd, char number)
 {
 	has_signalled = true;
+	sigaddset(&passed_signals, number);
 	ks_send(fd, KS_SIGNAL, &number, 1);
 }
 
@@ -172,6 +186,9 @@ static int take_frame(int fd, bool *wants_input)
 		*wants_input = true;
 	else if (frame.kind == KS_KEY_REFUSED)
 		ks_keys_refused();
+	else if (frame.kind == KS_BACKGROUND && frame.len == ARRAY_SIZE(stays_open))
+		for (size_t i = 0; i < frame.len; i++)
+			stays_open[i] = frame.body[i];
 	else if (frame.kind == KS_EXIT)
 		status = (uint8_t)frame.body[0];
 	else if (frame.kind == KS_OUTPUT || frame.kind == KS_ERRORS)
@@ -215,14 +232,33 @@ static bool await_guest(int fd, const char *what, int timeout_ms)
 	return timeout_ms < 0 || poll(&broker, 1, timeout_ms - notice_ms);
 }
 
-/* Returns the command's status, or @failed (reported). */
-static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
+/* As after a local command, the output of its background processes goes on after this one's end. */
+static void follow_background(int fd)
 {
-	int status = ks_send(fd, request->kind, request->body, request->len) ? GOES_ON : LOST;
+	pid_t pid = stays_open[0] || stays_open[1] ? fork() : 1;
+	int null;
+
+	if (pid > 0)
+		return;
+	null = open("/dev/null", O_RDWR);
+	for (int i = STDIN_FILENO; !pid && i <= STDERR_FILENO; i++)
+		if (i == STDIN_FILENO || !stays_open[i - 1])
+			dup2(null, i);
+	for (size_t i = 0; i < ARRAY_SIZE(caught_signals); i++)
+		if (signal(caught_signals[i], SIG_DFL) == SIG_IGN)
+			signal(caught_signals[i], SIG_IGN);
+	while (take_frame(fd, &(bool){}) == GOES_ON)
+		;
+	if (!pid)
+		_exit(0);
+}
+
+/* Returns the command's status, or @failed (reported). */
+static int converse(int fd, int timeout_ms, int failed)
+{
+	int status = await_guest(fd, "it", timeout_ms) ? GOES_ON : SILENT;
 	struct input *input = kb_alloc(sizeof(*input));
 
-	if (status == GOES_ON && !await_guest(fd, "it", timeout_ms))
-		status = SILENT;
 	while (status == GOES_ON) {
 		struct pollfd fds[] = {
 			{ fd, POLLIN | (input->len ? POLLOUT : 0) },
@@ -322,6 +358,17 @@ static void send_variables(int fd, struct ks_frame *frame)
 	ks_send(fd, KS_VARIABLES, frame->body, frame->len);
 }
 
+void ks_client_export_variables(void)
+{
+	const struct kb_cmd *was = use_own_options();
+	const char *text;
+
+	for (size_t i = 0; (text = kb_opt_nth("env", i)); i++)
+		if (strchr(text, '='))
+			putenv(kb_strdup(text));
+	kb.cmd = was;
+}
+
 /* A job in the background would be stopped by its first use of the terminal. */
 static bool is_in_background(void)
 {
@@ -344,13 +391,29 @@ static void use_terminal(int fd, const struct ks_command *command)
 		send_window(fd);
 }
 
-int ks_client_run(struct ks_command *command)
+int ks_client_open_channel(struct ks_command *command)
 {
-	struct ks_frame request = { KS_EXEC };
-	int fd = connect_to_broker(), status;
+	int fd = connect_to_broker();
 
 	if (fd < 0)
-		return command->failed;
+		return -1;
+	ks_send(fd, KS_CHANNEL, NULL, 0);
+	await_guest(fd, "it", -1);
+	if (!ks_receive(fd, &command->channel))
+		return conclude(LOST, -1);
+	if (command->channel.kind == KS_CHANNEL)
+		return fd;
+	kb_fail(EPROTO, "restart it", "the running broker is too old for this command");
+	return -1;
+}
+
+int ks_client_begin(struct ks_command *command)
+{
+	struct ks_frame request = { KS_EXEC };
+	int fd = connect_to_broker();
+
+	if (fd < 0)
+		return -1;
 	ks_word(&request, "%s", getcwd(NULL, 0) ?: "/");
 	for (char **word = command->argv; *word; word++)
 		ks_word(&request, "%s", *word);
@@ -361,10 +424,38 @@ int ks_client_run(struct ks_command *command)
 		ks_send(fd, KS_FILE, command->settings.body, command->settings.len);
 	use_terminal(fd, command);
 	follows_output = command->follows_output;
-	status = converse(fd, &request, -1, command->failed);
+	if (command->channel.body) {
+		ks_send(fd, KS_CHANNEL, command->channel.body, command->channel.len);
+		signals_max = AGENT_SIGNALS;
+		take_over();
+	}
+	ks_send(fd, request.kind, request.body, request.len);
+	return fd;
+}
+
+int ks_client_finish(int fd, const struct ks_command *command)
+{
+	int status = converse(fd, -1, command->failed);
+
 	if (command->follows_output && status == 128 + SIGTERM && !has_signalled)
 		kb_remark("the output has ended, because the broker is stopping");
 	return status;
+}
+
+int ks_client_run(struct ks_command *command)
+{
+	int fd = ks_client_begin(command), status;
+
+	if (fd < 0)
+		return command->failed;
+	status = ks_client_finish(fd, command);
+	follow_background(fd);
+	return status;
+}
+
+bool ks_client_has_passed(int number)
+{
+	return sigismember(&passed_signals, number) == 1;
 }
 
 int ks_client_await(const struct ks_frame *request, const char *what, int timeout_ms, char **text)
@@ -448,7 +539,10 @@ int ks_ask(const struct ks_frame *request, int timeout_ms)
 {
 	int fd = connect_to_broker();
 
-	return fd < 0 ? KB_REFUSED : converse(fd, request, timeout_ms, KB_REFUSED);
+	if (fd < 0)
+		return KB_REFUSED;
+	ks_send(fd, request->kind, request->body, request->len);
+	return converse(fd, timeout_ms, KB_REFUSED);
 }
 
 int kb_serve_status(int argc, char **argv)

@@ -3,6 +3,8 @@
 #ifndef KBROKER_SERVE_CLIENT_H
 #define KBROKER_SERVE_CLIENT_H
 
+#include <signal.h>
+
 #include "kbroker-serve/protocol/protocol.h"
 
 /**
@@ -11,6 +13,7 @@
  * @variables: its variables, as words NAME=VALUE, beside those of --env and the usual ones
  * @settings: a KS_FILE with its settings of S3, which keys.h keeps current; or no body
  * @authorities: a KS_FILE with the CAs that they name, or no body
+ * @channel: the KS_CHANNEL of its own connection, or no body
  * @reads_input: it reads standard input
  * @reads_keys: it does so if that is a terminal
  * @follows_output: it ends when its output has no reader, even if it has nothing to print
@@ -21,11 +24,15 @@ struct ks_command {
 	struct ks_frame variables;
 	struct ks_frame settings;
 	struct ks_frame authorities;
+	struct ks_frame channel;
 	bool reads_input;
 	bool reads_keys;
 	bool follows_output;
 	int failed;
 };
+
+/* How many signals this process has caught for the command */
+extern volatile sig_atomic_t ks_client_signals;
 
 /** ks_client_has_broker() - whether that broker is running; this reports nothing */
 bool ks_client_has_broker(void);
@@ -33,6 +40,16 @@ bool ks_client_has_broker(void);
 const char *ks_client_directory(void);
 /** ks_client_run() - return the exit status of @command */
 int ks_client_run(struct ks_command *command);
+/** ks_client_open_channel() - return a connection that @command will have, or -1 (reported) */
+int ks_client_open_channel(struct ks_command *command);
+/** ks_client_begin() - send @command, and return its session, or -1 (reported) */
+int ks_client_begin(struct ks_command *command);
+/** ks_client_finish() - serve that session, and return the exit status; any thread can call this */
+int ks_client_finish(int fd, const struct ks_command *command);
+/** ks_client_has_passed() - whether the command was sent this signal */
+bool ks_client_has_passed(int number);
+/** ks_client_export_variables() - set the variables of --env in this process */
+void ks_client_export_variables(void);
 /** ks_client_read() - return the text of a file inside, to be freed; or NULL (reported) */
 char *ks_client_read(const char *path);
 /** ks_client_finds() - return 1 if @path exists inside, 0 if not, or -1 (reported) */

@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "agent.h"
 #include "cli/first_error.h"
 #include "client.h"
 #include "common/file.h"
@@ -20,6 +21,8 @@
 #include "kernel/configs.h"
 #include "paths.h"
 #include "report.h"
+#include "transform/cmd_transform.h"
+#include "work/cmd_work.h"
 
 #define COMPLETION_MS 3000
 
@@ -310,6 +313,15 @@ static int complete(char **typed)
 	return kb_out_check();
 }
 
+static int run_with_agent(struct line *line, char **argv)
+{
+	if (add_variables(line))
+		return KB_REFUSED;
+	line->command.argv = whole_line(line->typed);
+	return ks_agent_run(&line->command,
+			    is_one_of("work") ? kb_work_on_host : kb_transform_on_host, argv);
+}
+
 int kb_serve_inside(char **typed, int argc, char **argv)
 {
 	struct line line = { typed, .command.failed = KB_REFUSED };
@@ -324,6 +336,8 @@ int kb_serve_inside(char **typed, int argc, char **argv)
 	if (is_one_of("web"))
 		return kb_fail(EINVAL, kb_asprintf("'%s status' prints its address", kb.via),
 			       "the broker serves its web page itself");
+	if (is_one_of("work,transform"))
+		return run_with_agent(&line, argv);
 	while (*typed)
 		ks_word(&copy, "%s", *typed++);
 	line.words = ks_words(&copy);

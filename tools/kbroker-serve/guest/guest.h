@@ -184,6 +184,10 @@ void readiness_print(bool detailed);
 int web_start(void);
 void web_wait(int started);
 
+/* channel.c */
+void channel_hold(int client);
+int channel_take(const struct ks_frame *place);
+
 /* session.c */
 void session_serve(int client);
 

@@ -10,22 +10,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "guest.h"
+
+/* tools/kbroker/work/channel.c reads this variable. */
+#define CHANNEL_VARIABLE "KBROKER_SERVE_CHANNEL"
 
 /**
  * struct session - a command and its client
  * @client: the connection
  * @terminal: the command has a terminal, which all of @fds are
  * @window: that terminal's size
- * @pid: the command, which leads a process group
+ * @pid: the command, which leads a process group; 0 after its status was sent
  * @fds: the other ends of its standard descriptors; -1 once they are closed
  * @input: input that it has not taken whole yet
  * @taken: how much of that it has taken
  * @settings: the file with its settings of S3, or NULL
  * @refusals: the FIFO beside that file, or -1
+ * @channel: the descriptor of the command's own connection to the host, or -1
  */
 struct session {
 	int client;
@@ -37,6 +42,7 @@ struct session {
 	size_t taken;
 	const char *settings;
 	int refusals;
+	int channel;
 };
 
 /* ---- the command ---- */
@@ -143,7 +149,7 @@ static void shut(int *fd)
 static void signal_command(const struct session *s, int number)
 {
 	/* It may not have its group yet. */
-	if (kill(-s->pid, number))
+	if (s->pid && kill(-s->pid, number))
 		kill(s->pid, number);
 }
 
@@ -184,14 +190,50 @@ static void pass_input(struct session *s)
 		ks_send(s->client, KS_MORE, NULL, 0);
 }
 
-static bool pass_output(struct session *s, int i)
+/* Returns the number of bytes that were passed on. */
+static ssize_t pass_output(struct session *s, int i)
 {
 	char data[KS_OUTPUT_MAX];
 	ssize_t n = read(s->fds[i], data, sizeof(data));
 
 	if (!n || (n < 0 && errno != EAGAIN))
 		shut(&s->fds[i]);
-	return n > 0 && ks_send(s->client, i == 1 ? KS_OUTPUT : KS_ERRORS, data, n);
+	return n > 0 && ks_send(s->client, i == 1 ? KS_OUTPUT : KS_ERRORS, data, n) ? n : 0;
+}
+
+/* Waits for one event. Returns false if the client has left. */
+static bool relay_once(struct session *s, int *process)
+{
+	struct pollfd fds[] = {
+		{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
+		{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
+		{ s->client, POLLIN }, { *process, POLLIN }, { s->refusals, POLLIN },
+	};
+
+	poll(fds, 6, -1);
+	if (fds[0].revents)
+		pass_input(s);
+	for (int i = 1; i <= 2; i++)
+		if (fds[i].revents)
+			pass_output(s, i);
+	if (fds[4].revents)
+		shut(process);
+	if (fds[5].revents)
+		remote_pass_refusals(s->refusals, s->client);
+	return !fds[3].revents || take_frame(s);
+}
+
+/* Passes on all that the command has written, but need not keep up with its background. */
+static void drain(struct session *s, int i)
+{
+	int left = s->terminal ? 64 * KS_OUTPUT_MAX : fcntl(s->fds[i], F_GETPIPE_SZ);
+	ssize_t n;
+
+	fcntl(s->fds[i], F_SETFL, O_NONBLOCK);
+	do {
+		n = s->fds[i] < 0 ? 0 : pass_output(s, i);
+		left -= n;
+	} while (n && left >= 0);
 }
 
 /* Returns false if the client has left before the command's end. */
@@ -200,30 +242,54 @@ static bool relay(struct session *s)
 	int process = syscall(SYS_pidfd_open, s->pid, 0);
 
 	fcntl(s->fds[0], F_SETFL, O_NONBLOCK);
-	/* A program in the background may keep a terminal open. Pipes are read to their end. */
-	while (process >= 0 || (!s->terminal && (s->fds[1] >= 0 || s->fds[2] >= 0))) {
-		struct pollfd fds[] = {
-			{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
-			{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
-			{ s->client, POLLIN }, { process, POLLIN }, { s->refusals, POLLIN },
-		};
-
-		poll(fds, 6, -1);
-		if (fds[0].revents)
-			pass_input(s);
-		for (int i = 1; i <= 2; i++)
-			if (fds[i].revents)
-				pass_output(s, i);
-		if (fds[3].revents && !take_frame(s))
+	while (process >= 0)
+		if (!relay_once(s, &process))
 			return false;
-		if (fds[4].revents)
-			shut(&process);
-		if (fds[5].revents)
-			remote_pass_refusals(s->refusals, s->client);
-	}
-	for (int i = 0; i < 64 && s->fds[1] >= 0 && pass_output(s, 1); i++)
-		;
+	drain(s, 1);
+	drain(s, 2);
 	return true;
+}
+
+static bool has_background(const struct session *s)
+{
+	return !s->terminal && s->channel < 0 && (s->fds[1] >= 0 || s->fds[2] >= 0);
+}
+
+/* Process 1 signals all processes when the broker stops, and this one has its signals blocked. */
+static bool is_stopping(void)
+{
+	sigset_t pending;
+
+	return !sigpending(&pending) && sigismember(&pending, SIGTERM);
+}
+
+static void finish(struct session *s)
+{
+	struct ks_frame frame;
+
+	/* A worker that ends for that reason would report success. */
+	if (s->channel >= 0 && is_stopping())
+		return;
+	if (has_background(s))
+		ks_send(s->client, KS_BACKGROUND, (uint8_t[]){ s->fds[1] >= 0, s->fds[2] >= 0 }, 2);
+	ks_send(s->client, KS_EXIT, &(uint8_t){ wait_for(s->pid) }, 1);
+	if (has_background(s)) {
+		s->pid = 0;
+		shut(&s->fds[0]);
+		while (has_background(s) && relay_once(s, &(int){ -1 }))
+			;
+		shutdown(s->client, SHUT_WR);
+	}
+	/* Closing with unread input would reset the connection, and could lose the status. */
+	while (ks_receive(s->client, &frame))
+		free(frame.body);
+}
+
+/* The command inherits the connection. */
+static void give_channel(int fd)
+{
+	fcntl(fd, F_SETFD, 0);
+	setenv(CHANNEL_VARIABLE, TEXT("%d", fd), 1);
 }
 
 static void remove_settings(const struct session *s)
@@ -237,7 +303,7 @@ static void remove_settings(const struct session *s)
 
 void session_serve(int client)
 {
-	struct session s = { .client = client, .refusals = -1 };
+	struct session s = { .client = client, .refusals = -1, .channel = -1 };
 	bool has_ended;
 	struct ks_frame frame;
 	sigset_t all;
@@ -255,13 +321,22 @@ void session_serve(int client)
 			root_copy_file(&frame);
 			s.settings = frame.body;
 		}
+		if (frame.kind == KS_CHANNEL && !frame.len) {
+			channel_hold(client);
+			return;
+		}
+		if (frame.kind == KS_CHANNEL)
+			s.channel = channel_take(&frame);
 		if (frame.kind == KS_VARIABLES)
 			take_variables(ks_words(&frame));
 		if (frame.kind == KS_WINDOW && frame.len == sizeof(s.window)) {
 			memcpy(&s.window, frame.body, frame.len);
 			s.terminal = true;
 		}
-	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW || frame.kind == KS_FILE);
+	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW || frame.kind == KS_FILE ||
+		 frame.kind == KS_CHANNEL);
+	if (s.channel >= 0)
+		give_channel(s.channel);
 	if (s.settings)
 		s.refusals = remote_open_refusals(s.settings);
 	if (s.terminal)
@@ -270,6 +345,7 @@ void session_serve(int client)
 		fork_with_pipes(&s);
 	if (!s.pid)
 		answer(&frame, s.terminal);
+	close(s.channel);
 	/* A command is not preempted for each of its small writes, so they share a frame. */
 	if (!s.terminal)
 		sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){});
@@ -277,12 +353,8 @@ void session_serve(int client)
 	ks_send(client, frame.kind == KS_EXEC ? KS_MORE : KS_OUTPUT, NULL, 0);
 	has_ended = relay(&s);
 	remove_settings(&s);
-	if (!has_ended) {
+	if (has_ended)
+		finish(&s);
+	else
 		signal_command(&s, SIGHUP);
-		return;
-	}
-	ks_send(client, KS_EXIT, &(uint8_t){ wait_for(s.pid) }, 1);
-	/* Closing with unread input would reset the connection, and could lose the status. */
-	while (ks_receive(client, &frame))
-		free(frame.body);
 }

@@ -94,6 +94,11 @@ enum ks_kind {
 	KS_READINESS = 'r',	/* "detailed" or ""; the output is an array of reports */
 	KS_ADVERTISE = 'a',	/* an address for each node */
 	KS_NODE_ACTION = 'n',	/* the arguments of "node" */
+	/*
+	 * Without a body, this asks the guest to keep the connection for a command, and comes back
+	 * with one. With that body before KS_EXEC, it gives that connection to this command.
+	 */
+	KS_CHANNEL = 'h',
 	KS_VARIABLES = 'v',	/* NAME=VALUE... */
 	KS_WINDOW = 'w',	/* struct winsize; the first one asks for a terminal */
 	KS_SIGNAL = 'k',	/* one byte */
@@ -102,6 +107,8 @@ enum ks_kind {
 	KS_MORE = 'm',
 	KS_OUTPUT = 'o',	/* bytes */
 	KS_ERRORS = 'e',	/* bytes */
+	/* Background processes keep the outputs open, and their frames can follow KS_EXIT. */
+	KS_BACKGROUND = 'b',	/* a byte each for output and errors: 1 if it is open */
 	KS_EXIT = 'q',		/* the status, as one byte */
 };
 

@@ -7,9 +7,10 @@
 
 #include "groups/hold.h"
 #include "kernel/hold.h"
+#include "transform/agent.h"
+#include "transform/cmd_transform.h"
 #include "transform/loop.h"
-#include "work/children.h"
-#include "work/loop.h"
+#include "work/program.h"
 
 #define BATCH_BYTES		(16 << 20)
 #define OUTPUT_BYTES_MIN	(64 << 20)
@@ -121,9 +122,9 @@ static int check_names(const struct kb_transform_options *options)
 	return kb_hold_check_join(options->group);
 }
 
-static int cmd_transform(int argc, char **argv)
+static int read_options(struct kb_transform_options *options, char **argv)
 {
-	struct kb_transform_options options = {
+	*options = (struct kb_transform_options){
 		.input = argv[0],
 		.output = argv[1],
 		.dead_letters = kb_opt_get("dead-letters"),
@@ -134,18 +135,28 @@ static int cmd_transform(int argc, char **argv)
 		.batch_records = 1000000,
 		.timeout_ms = 30000,
 	};
+	return read_formats(options) ?: read_success(options) ?: read_limits(options) ?:
+	       check_names(options);
+}
+
+int kb_transform_on_host(const struct kb_guest *guest, char **argv)
+{
+	struct kb_transform_options options;
+
+	return read_options(&options, argv) ?: kb_program_check(options.argv[0]) ?:
+	       kb_transform_agent_run(guest, &options);
+}
+
+static int cmd_transform(int argc, char **argv)
+{
+	struct kb_transform_options options;
+	int ret = read_options(&options, argv);
 	struct kb_circuit circuit;
-	int ret, err;
 
 	(void)argc;
-	ret = read_formats(&options) ?: read_success(&options) ?: read_limits(&options) ?:
-	      check_names(&options);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_circuit_init(&circuit, &options);
-	err = ret == KB_OK ? kb_program_check(options.argv[0]) : 0;
-	if (err)
-		ret = kb_work_cannot_run(options.argv[0], err);
+	ret = kb_circuit_init(&circuit, &options) ?: kb_program_check(options.argv[0]);
 	if (ret == KB_OK && options.hold)
 		ret = kb_hold_add(options.input, options.group);
 	if (ret == KB_OK && options.dead_letters)

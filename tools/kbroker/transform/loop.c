@@ -27,6 +27,7 @@
 #include "transform/sift.h"
 #include "transform/stall.h"
 #include "work/loop.h"
+#include "work/program.h"
 
 /* The first batch is small, because the speed of the command is not known yet. */
 #define FIRST_RECORDS	100
@@ -192,7 +193,7 @@ static void commit_failed(struct transform *t, int err)
 
 static void start_failed(struct transform *t, int err)
 {
-	if (err == EAGAIN || err == ENOMEM || err == ENFILE || err == ETXTBSY)
+	if (kb_program_may_run_later(err))
 		retry(t, "cannot start the command", strerror(err));
 	else
 		finish(t, kb_work_cannot_run(t->options->argv[0], err));
@@ -428,10 +429,6 @@ int kb_transform_run(struct kb_circuit *circuit)
 		},
 	};
 
-	setenv("KBROKER_TOPIC", options->input, 1);
-	setenv("KBROKER_GROUP", options->group, 1);
-	/* Adding a variable later could move the environment while another thread reads it. */
-	setenv("KBROKER_PARTITION", "", 1);
 	if (kb_runner_init(&t.sift.apply.runner, options))
 		finish(&t, KB_REFUSED);
 	kb_signals_catch();

@@ -15,7 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "transform/runner.h"
+#include "transform/proxy.h"
+#include "work/channel.h"
 
 /* Larger pipes save switches between the two processes. */
 #define PIPE_BYTES		(256 << 10)
@@ -47,8 +48,15 @@ struct run {
 
 int kb_runner_init(struct kb_runner *runner, const struct kb_transform_options *options)
 {
-	int err = kb_children_init(&runner->children, 1);
+	int err;
 
+	setenv("KBROKER_TOPIC", options->input, 1);
+	setenv("KBROKER_GROUP", options->group, 1);
+	/* Adding a variable later could move the environment while another thread reads it. */
+	setenv("KBROKER_PARTITION", "", 1);
+	runner->is_proxy = kb_channel_is_inside();
+	err = runner->is_proxy ? kb_channel_open_inside() : kb_children_init(&runner->children, 1);
+	runner->halt = -1;
 	runner->options = options;
 	runner->output_max = (size_t)options->output_bytes;
 	return err ? kb_fail(err, NULL, "cannot start processes: %s", strerror(err)) : KB_OK;
@@ -58,6 +66,11 @@ void kb_runner_release(struct kb_runner *runner)
 {
 	kb_children_release(&runner->children);
 	free(runner->output.bytes);
+}
+
+bool kb_runner_halted(struct kb_fault *fault)
+{
+	return kb_fault_set(fault, KB_FAULT_HALT, "the transaction was aborted");
 }
 
 static void close_fd(int *fd)
@@ -145,7 +158,7 @@ static void relay(struct run *run)
 /* Waits for one event, and moves bytes. Returns false if the run has become useless. */
 static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 {
-	enum { INPUT, OUTPUT, MESSAGES, CHILD, TRANSACTION, MEMBER };
+	enum { INPUT, OUTPUT, MESSAGES, CHILD, TRANSACTION, MEMBER, HALT };
 	struct pollfd fds[] = {
 		[INPUT] = { run->in[1], POLLOUT },
 		[OUTPUT] = { run->out[0], POLLIN },
@@ -153,6 +166,7 @@ static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 		[CHILD] = { runner->children.ended, POLLIN },
 		[TRANSACTION] = { runner->transaction },
 		[MEMBER] = { runner->member },
+		[HALT] = { runner->halt, POLLIN },
 	};
 
 	kb_poll(fds, ARRAY_SIZE(fds), timeout_ms);
@@ -165,7 +179,8 @@ static bool exchange(struct kb_runner *runner, struct run *run, int timeout_ms)
 	if (fds[CHILD].revents)
 		while (kb_children_reap(&runner->children) >= 0)
 			;
-	return !kb_interrupted() && !fds[TRANSACTION].revents && !fds[MEMBER].revents;
+	return !kb_interrupted() && !fds[TRANSACTION].revents && !fds[MEMBER].revents &&
+	       !fds[HALT].revents;
 }
 
 static bool judge_exit(const struct kb_runner *runner, int status, struct kb_fault *fault)
@@ -238,7 +253,7 @@ static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fa
 		if (left <= 0)
 			return time_out(runner, fault);
 		if (!exchange(runner, run, (int)left))
-			return kb_fault_set(fault, KB_FAULT_HALT, "the transaction was aborted");
+			return kb_runner_halted(fault);
 		if (runner->output.len > runner->output_max) {
 			kb_fault_set(fault, KB_FAULT_FLOOD, "the command wrote more than %s",
 				     kb_human_bytes(runner->output_max, size));
@@ -250,24 +265,8 @@ static bool await(struct kb_runner *runner, struct run *run, struct kb_fault *fa
 	return judge_messages(run, fault) && judge_input(run, fault);
 }
 
-static void end_family(struct kb_children *children)
-{
-	struct pollfd ended = { children->ended, POLLIN };
-	int64_t next;
-
-	kb_children_end(children, SLOT, KB_GRACE_MS);
-	for (;;) {
-		while (kb_children_reap(children) >= 0)
-			;
-		next = kb_children_tend(children);
-		if (kb_children_done(children, SLOT))
-			break;
-		poll(&ended, 1, (int)MAX(next - kb_mono_ms(), 0));
-	}
-}
-
-bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool quiet,
-		   struct kb_fault *fault)
+static bool run_here(struct kb_runner *runner, const struct iovec input[2], bool quiet,
+		     struct kb_fault *fault)
 {
 	struct run run = {
 		.in = { -1, -1 }, .out = { -1, -1 }, .err = { -1, -1 }, .null = -1,
@@ -288,7 +287,7 @@ bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool q
 	close_fd(&run.out[1]);
 	close_fd(&run.null);
 	if (!err && !good)
-		end_family(&runner->children);
+		kb_children_finish(&runner->children, KB_GRACE_MS);
 	relay(&run);
 	close_fd(&run.err[0]);
 	close_fd(&run.err[1]);
@@ -299,4 +298,10 @@ bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool q
 	}
 	kb_children_free_slot(&runner->children, SLOT);
 	return good;
+}
+
+bool kb_runner_run(struct kb_runner *runner, const struct iovec input[2], bool quiet,
+		   struct kb_fault *fault)
+{
+	return (runner->is_proxy ? kb_proxy_run : run_here)(runner, input, quiet, fault);
 }

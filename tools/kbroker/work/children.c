@@ -3,9 +3,8 @@
  * The processes of "kbroker work"; see children.h.
  *
  * The jobs of a worker that is killed go to other workers, so its commands must end first. The kernel's
- * PR_SET_PDEATHSIG would end a script, but not the program that the script waits for. So one more
- * process, the guard, waits for the worker's end and kills the families of the commands. It shares the
- * worker's table of descriptors, so the queues stay open until it has done that.
+ * PR_SET_PDEATHSIG would end a script, but not the program that the script waits for. So a
+ * guard (guard.h) kills the families of the commands.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,39 +22,12 @@
 
 #include "kbroker.h"
 #include "work/children.h"
+#include "work/guard.h"
 
-#define GUARD_STACK	(256u << 10)
 #define SPAWN_STACK	(64u << 10)
 /* Only its parent learns of the end of a process, so a family is looked at in these intervals. */
 #define LOOK_MS		50
 #define KILLED_LOOK_MS	5
-
-static int check_file(const char *path)
-{
-	struct stat st;
-
-	if (stat(path, &st) || eaccess(path, X_OK))
-		return errno;
-	return S_ISDIR(st.st_mode) ? EISDIR : 0;
-}
-
-int kb_program_check(const char *name)
-{
-	const char *dir = getenv("PATH") ?: "/bin:/usr/bin";
-	int err;
-
-	if (strchr(name, '/'))
-		return check_file(name);
-	do {
-		int len = (int)strcspn(dir, ":");
-		char *path = kb_asprintf("%.*s%s%s", len, dir, len ? "/" : "", name);
-
-		err = check_file(path);
-		free(path);
-		dir += len;
-	} while (err && *dir++);
-	return err ? ENOENT : 0;
-}
 
 /* ---- the guard ---- */
 
@@ -74,22 +46,13 @@ static bool kill_families(struct kb_children *children)
 	return alive;
 }
 
-static int guard(void *arg)
+static void guard(void *arg)
 {
 	struct kb_children *children = arg;
 	bool alive = false;
-	sigset_t all;
 	int64_t end;
 	int slot;
 
-	/* Signals for the worker's name or process group must miss it. */
-	sigfillset(&all);
-	sigprocmask(SIG_SETMASK, &all, NULL);
-	setsid();
-	prctl(PR_SET_NAME, "work-guard");
-	prctl(PR_SET_PDEATHSIG, SIGHUP);
-	while (getppid() == children->worker)
-		sigwaitinfo(&all, NULL);
 	for (slot = 0; slot < children->slots; slot++) {
 		children->list[slot].family.leader = children->pids[slot];
 		alive |= !!children->pids[slot];
@@ -97,7 +60,6 @@ static int guard(void *arg)
 	end = kb_mono_ms() + KB_GRACE_MS;
 	while (alive && kill_families(children) && kb_mono_ms() < end)
 		poll(NULL, 0, KILLED_LOOK_MS);
-	_exit(0);
 }
 
 /* Otherwise a descriptor of the worker could become a command's input or output. */
@@ -114,11 +76,11 @@ static void fill_standard_fds(void)
 
 int kb_children_init(struct kb_children *children, int slots)
 {
+	struct stat st;
 	sigset_t child;
-	char *stack;
-	int err;
 
 	fill_standard_fds();
+	children->output = !fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode) ? STDOUT_FILENO : -1;
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, &children->mask);
@@ -129,11 +91,7 @@ int kb_children_init(struct kb_children *children, int slots)
 	children->pids = mmap(NULL, slots * sizeof(pid_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (children->ended < 0 || children->pids == MAP_FAILED)
 		return errno;
-	/* As after fork(), the guard has its own copy of this memory. */
-	stack = kb_alloc(GUARD_STACK);
-	err = clone(guard, stack + GUARD_STACK, CLONE_FILES | SIGCHLD, children) < 0 ? errno : 0;
-	free(stack);
-	return err;
+	return kb_guard_start(guard, children);
 }
 
 void kb_children_release(struct kb_children *children)
@@ -173,47 +131,23 @@ static void fill_slot(struct kb_children *children, int slot, pid_t pid)
 	children->list[slot] = (struct kb_child){ .kill_at = KB_NEVER, .family.leader = pid };
 }
 
-int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job)
-{
-	int slot = find_free(children), report[2], err;
-	pid_t pid;
-
-	if (pipe2(report, O_CLOEXEC))
-		return -errno;
-	pid = fork();
-	if (!pid) {
-		if (!enter_slot(children, slot) && !kb_delivery_export(job))
-			execvp(argv[0], argv);
-		err = errno;
-		TEMP_FAILURE_RETRY(write(report[1], &err, sizeof(err)));
-		_exit(EXIT_FAILURE);
-	}
-	err = pid < 0 ? errno : 0;
-	close(report[1]);
-	if (pid > 0) {
-		fill_slot(children, slot, pid);
-		if (TEMP_FAILURE_RETRY(read(report[0], &err, sizeof(err))) > 0) {
-			TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
-			kb_children_free_slot(children, slot);
-		}
-	}
-	close(report[0]);
-	return err ? -err : slot;
-}
-
 /**
- * struct spawn - the arguments of kb_children_spawn(), in memory that its child shares
+ * struct spawn - the start of a command, in memory that its process shares
  * @children: the commands
  * @slot: the slot of this one
  * @argv: its words
+ * @variables: its environment
  * @fds: its standard descriptors
+ * @inherited: a further descriptor that it keeps, or -1
  * @err: the child's errno if it could not execute the command
  */
 struct spawn {
 	struct kb_children *children;
 	int slot;
 	char **argv;
+	char **variables;
 	const int *fds;
+	int inherited;
 	int err;
 };
 
@@ -224,16 +158,19 @@ static int execute(void *arg)
 
 	while (fd <= STDERR_FILENO && dup2(spawn->fds[fd], fd) == fd)
 		fd++;
+	if (spawn->inherited >= 0)
+		fcntl(spawn->inherited, F_SETFD, 0);
 	if (fd > STDERR_FILENO && !enter_slot(spawn->children, spawn->slot))
-		execvp(spawn->argv[0], spawn->argv);
+		execvpe(spawn->argv[0], spawn->argv, spawn->variables);
 	spawn->err = errno;
 	_exit(EXIT_FAILURE);
 }
 
-/* After fork(), each page of this process's large buffers would cause a fault again. */
-int kb_children_spawn(struct kb_children *children, char **argv, const int fds[3])
+/* fork() would copy the page tables, and each page of this process would cause a fault again. */
+static int launch(struct kb_children *children, char **argv, char **variables, const int fds[3],
+		  int inherited)
 {
-	struct spawn spawn = { children, find_free(children), argv, fds };
+	struct spawn spawn = { children, find_free(children), argv, variables, fds, inherited };
 	size_t words = 0, size;
 	char *stack;
 	pid_t pid;
@@ -254,6 +191,23 @@ int kb_children_spawn(struct kb_children *children, char **argv, const int fds[3
 	else
 		fill_slot(children, spawn.slot, pid);
 	return spawn.err ? -spawn.err : spawn.slot;
+}
+
+int kb_children_spawn(struct kb_children *children, char **argv, const int fds[3])
+{
+	return launch(children, argv, environ, fds, -1);
+}
+
+int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job)
+{
+	struct kb_job_input input;
+	int ret = kb_job_input_make(&input, job);
+
+	if (!ret)
+		ret = launch(children, argv, input.variables,
+			     (int[]){ input.value, STDOUT_FILENO, STDERR_FILENO }, input.details);
+	kb_job_input_free(&input);
+	return ret;
 }
 
 /* ---- ending ---- */
@@ -347,3 +301,28 @@ void kb_children_free_slot(struct kb_children *children, int slot)
 	kb_family_free(&children->list[slot].family);
 	children->list[slot] = (struct kb_child){ 0 };
 }
+
+void kb_children_finish(struct kb_children *children, int64_t grace_ms)
+{
+	struct pollfd ended = { children->ended, POLLIN };
+	int64_t next;
+
+	for (int slot = 0; slot < children->slots; slot++)
+		if (children->pids[slot])
+			kb_children_end(children, slot, grace_ms);
+	for (;;) {
+		while (kb_children_reap(children) >= 0)
+			;
+		next = kb_children_tend(children);
+		if (next == KB_NEVER)
+			break;
+		poll(&ended, 1, (int)MAX(next - kb_mono_ms(), 0));
+	}
+	for (int slot = 0; slot < children->slots; slot++)
+		kb_children_free_slot(children, slot);
+}
+
+const struct kb_children_ops kb_children_local = {
+	kb_children_init, kb_children_start, kb_children_reap, kb_children_end, kb_children_tend,
+	kb_children_free_slot
+};

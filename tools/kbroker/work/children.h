@@ -28,6 +28,8 @@
  * @look_at: when the family is looked at next
  * @family: its processes
  * @survivor: a process of the family that SIGKILL was reported not to end, or 0
+ * @ends: for a proxy and its agent, the requests to end the family that await their answer
+ * @unreaped: a proxy has learnt of the exit, but has not returned the slot yet
  */
 struct kb_child {
 	bool exited;
@@ -38,6 +40,8 @@ struct kb_child {
 	int64_t look_at;
 	struct kb_family family;
 	pid_t survivor;
+	int ends;
+	bool unreaped;
 };
 
 /**
@@ -47,6 +51,9 @@ struct kb_child {
  * @slots: entries of @pids and @list
  * @worker: this process
  * @ended: a descriptor that is readable when a command may have ended
+ * @has_news: a command may have ended, although @ended is not readable
+ * @output: the commands' standard output if it is a pipe that has a reader, or -1
+ * @lacks_reader: that reader has gone
  * @mask: the initial signal mask of the commands
  */
 struct kb_children {
@@ -55,11 +62,11 @@ struct kb_children {
 	int slots;
 	pid_t worker;
 	int ended;
+	bool has_news;
+	int output;
+	bool lacks_reader;
 	sigset_t mask;
 };
-
-/* Whether execvp() would find a program; 0 or an errno */
-int kb_program_check(const char *name);
 
 /**
  * kb_children_init() - set up @slots slots for commands, and start the guard process that kills them if this process
@@ -82,5 +89,29 @@ int64_t kb_children_tend(struct kb_children *children);
 /* Whether the slot has a command that has exited, and after kb_children_end() also its family */
 bool kb_children_done(const struct kb_children *children, int slot);
 void kb_children_free_slot(struct kb_children *children, int slot);
+/** kb_children_finish() - end the families of all slots, wait for that, and free the slots */
+void kb_children_finish(struct kb_children *children, int64_t grace_ms);
+
+/**
+ * struct kb_children_ops - where the commands of a worker run
+ * @init: kb_children_init()
+ * @start: kb_children_start(); -ECANCELED means that a signal is on its way to this process
+ * @reap: kb_children_reap()
+ * @end: kb_children_end()
+ * @tend: kb_children_tend()
+ * @free_slot: kb_children_free_slot()
+ * @flush: is called before each wait, unless it is NULL
+ */
+struct kb_children_ops {
+	typeof(kb_children_init) *init;
+	typeof(kb_children_start) *start;
+	typeof(kb_children_reap) *reap;
+	typeof(kb_children_end) *end;
+	typeof(kb_children_tend) *tend;
+	typeof(kb_children_free_slot) *free_slot;
+	void (*flush)(void);
+};
+
+extern const struct kb_children_ops kb_children_local;
 
 #endif /* KBROKER_TOOL_WORK_CHILDREN_H */

@@ -6,8 +6,10 @@
 #include "groups/retries.h"
 #include "kbroker.h"
 #include "kernel/hold.h"
-#include "work/children.h"
+#include "work/agent.h"
+#include "work/cmd_work.h"
 #include "work/loop.h"
+#include "work/program.h"
 
 static const struct kb_opt work_opts[] = {
 	{ "group", 'G', "SHARE-GROUP", "the group whose workers share the jobs (required)" },
@@ -52,13 +54,6 @@ static int add_topics(struct kb_work_queues *queues, const char *topic)
 	for (i = 0; topic && ret == KB_OK; topic = kb_opt_nth("then", i++))
 		ret = kb_work_queues_add(queues, topic);
 	return ret;
-}
-
-static int check_program(const char *program)
-{
-	int err = kb_program_check(program);
-
-	return err ? kb_work_cannot_run(program, err) : KB_OK;
 }
 
 static int set_retries(const char *group, int64_t ms)
@@ -111,13 +106,23 @@ static int cmd_work(int argc, char **argv)
 
 	(void)argc;
 	ret = read_options(&options, &queues) ?: kb_retry_for_read(&retry_ms) ?: add_topics(&queues, argv[0]) ?:
-	      check_program(argv[1]) ?: hold_topics(&queues) ?: set_retries(queues.group, retry_ms);
+	      kb_program_check(argv[1]) ?: hold_topics(&queues) ?:
+	      set_retries(queues.group, retry_ms);
 	if (ret == KB_OK) {
 		warn_of_retention(&queues, &options.later, retry_ms);
 		return kb_work_run(&options, &queues);
 	}
 	kb_work_queues_close(&queues, false);
 	return ret;
+}
+
+int kb_work_on_host(const struct kb_guest *guest, char **argv)
+{
+	struct kb_work_options options = { 0 };
+	struct kb_work_queues queues = { 0 };
+
+	return read_options(&options, &queues) ?: kb_program_check(argv[1]) ?:
+	       kb_work_agent_run(guest, argv + 1, queues.group, (int)queues.jobs);
 }
 
 const struct kb_cmd kb_cmds_work[] = {

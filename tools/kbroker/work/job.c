@@ -6,11 +6,13 @@
  * program. So names have a prefix, and what an environment cannot hold is only in a file.
  */
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cli/json.h"
@@ -19,48 +21,78 @@
 
 #define HEADER_PREFIX	"KBROKER_HEADER_"
 #define HEADERS_MAX	256
+/* The headers, and the other variables of a job */
+#define OWN_MAX		(HEADERS_MAX + 16)
 /* For the key and the headers: half of the least that Linux allows for arguments and environment */
 #define VARIABLES_BYTES	65536
 /* Shell scripts use the descriptors below this one as they like. */
 #define SCRIPT_FDS	10
 
 /**
- * struct variables - the key and the headers in the environment
- * @room: bytes that are left for them
- * @omitted: how many are left out
+ * struct variables - the environment, while it is made
+ * @input: gets it
+ * @count: its entries
+ * @room: bytes that are left for the key and the headers
+ * @omitted: how many of those are left out
  */
 struct variables {
+	struct kb_job_input *input;
+	size_t count;
 	size_t room;
 	uint32_t omitted;
 };
 
-static int set_number(const char *name, int64_t number)
+static void unset(struct variables *vars, const char *name)
+{
+	char **list = vars->input->variables;
+	size_t len = strlen(name), kept = 0;
+
+	for (size_t i = 0; i < vars->count; i++)
+		if (strncmp(list[i], name, len) || list[i][len] != '=')
+			list[kept++] = list[i];
+	vars->count = kept;
+}
+
+static void set(struct variables *vars, const char *name, const char *bytes, size_t len)
+{
+	struct kb_job_input *input = vars->input;
+	char *entry = kb_asprintf("%s=%.*s", name, (int)len, bytes);
+
+	unset(vars, name);
+	input->own[input->own_count++] = entry;
+	input->variables[vars->count++] = entry;
+}
+
+static void set_text(struct variables *vars, const char *name, const char *text)
+{
+	set(vars, name, text, strlen(text));
+}
+
+static void set_number(struct variables *vars, const char *name, int64_t number)
 {
 	char text[24];
 
 	snprintf(text, sizeof(text), "%" PRId64, number);
-	return setenv(name, text, 1);
+	set_text(vars, name, text);
 }
 
-static int set_bytes(struct variables *vars, const char *name, const char *bytes, size_t len)
+static void set_bytes(struct variables *vars, const char *name, const char *bytes, size_t len)
 {
 	size_t size = strlen(name) + len + sizeof("=");
 
-	if (!bytes)
-		return unsetenv(name);
-	if (size > vars->room || memchr(bytes, 0, len)) {
-		vars->omitted++;
-		return unsetenv(name);
+	if (bytes && size <= vars->room && !memchr(bytes, 0, len)) {
+		vars->room -= size;
+		set(vars, name, bytes, len);
+	} else {
+		vars->omitted += !!bytes;
+		unset(vars, name);
 	}
-	vars->room -= size;
-	return putenv(kb_asprintf("%s=%.*s", name, (int)len, bytes));
 }
 
-static int set_header(struct variables *vars, const struct kbroker_message_header *header)
+static void set_header(struct variables *vars, const struct kbroker_message_header *header)
 {
 	char *name = kb_alloc(sizeof(HEADER_PREFIX) + header->key_len), *rest = stpcpy(name, HEADER_PREFIX);
 	size_t i;
-	int ret;
 
 	for (i = 0; i < header->key_len; i++) {
 		unsigned char c = header->key[i];
@@ -70,76 +102,78 @@ static int set_header(struct variables *vars, const struct kbroker_message_heade
 			c -= 'a' - 'A';
 		rest[i] = isascii(c) && isalnum(c) ? c : '_';
 	}
-	ret = set_bytes(vars, name, header->value, header->value_len);
+	set_bytes(vars, name, header->value, header->value_len);
 	free(name);
-	return ret;
 }
 
 /* A worker that the command of another one has started inherits the headers of that job. */
-static void unset_headers(void)
+static void inherit(struct variables *vars)
 {
-	char **from, **to = environ;
+	struct kb_job_input *input = vars->input;
+	size_t count = 0;
 
-	for (from = environ; *from; from++)
-		if (strncmp(*from, HEADER_PREFIX, strlen(HEADER_PREFIX)))
-			*to++ = *from;
-	*to = NULL;
+	while (environ[count])
+		count++;
+	input->own = kb_alloc(OWN_MAX * sizeof(char *));
+	input->variables = kb_alloc((count + OWN_MAX + 1) * sizeof(char *));
+	for (size_t i = 0; i < count; i++)
+		if (strncmp(environ[i], HEADER_PREFIX, strlen(HEADER_PREFIX)))
+			input->variables[vars->count++] = environ[i];
 }
 
-static int export_variables(const struct kb_delivery *job)
+static void make_variables(struct kb_job_input *input, const struct kb_delivery *job)
 {
 	const struct kbroker_message *message = &job->message;
-	struct variables vars = { .room = VARIABLES_BYTES };
+	struct variables vars = { input, .room = VARIABLES_BYTES };
 	struct kbroker_message_header header;
+	char path[32];
 	size_t pos = 0;
 	uint32_t n;
 
-	if (setenv("KBROKER_TOPIC", job->topic, 1) || setenv("KBROKER_GROUP", job->group, 1) ||
-	    set_number("KBROKER_PARTITION", message->partition) || set_number("KBROKER_OFFSET", message->offset) ||
-	    set_number("KBROKER_TIMESTAMP", message->timestamp) || set_number("KBROKER_ATTEMPT", job->attempt) ||
-	    set_bytes(&vars, "KBROKER_KEY", message->key, message->key_len))
-		return -1;
-	unset_headers();
+	inherit(&vars);
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", input->details);
+	set_text(&vars, "KBROKER_JOB", path);
+	set_text(&vars, "KBROKER_TOPIC", job->topic);
+	set_text(&vars, "KBROKER_GROUP", job->group);
+	set_number(&vars, "KBROKER_PARTITION", message->partition);
+	set_number(&vars, "KBROKER_OFFSET", message->offset);
+	set_number(&vars, "KBROKER_TIMESTAMP", message->timestamp);
+	set_number(&vars, "KBROKER_ATTEMPT", job->attempt);
+	set_bytes(&vars, "KBROKER_KEY", message->key, message->key_len);
 	for (n = 0; n < HEADERS_MAX && kbroker_header_next(message, &pos, &header) == 1; n++)
-		if (set_header(&vars, &header))
-			return -1;
-	return set_number("KBROKER_OMITTED", vars.omitted + message->headers_count - n);
+		set_header(&vars, &header);
+	set_number(&vars, "KBROKER_OMITTED", vars.omitted + message->headers_count - n);
+	input->variables[vars.count] = NULL;
 }
 
-/* Unlike a pipe, a file takes any size at once, whether or not the command reads it. */
-static FILE *open_memory(const char *name)
+/*
+ * Unlike a pipe, a file takes any size at once, whether or not the command reads it.
+ * Returns its descriptor, which is at least @lowest; or a negative errno.
+ */
+static int make_file(const char *name, const char *bytes, size_t len, int lowest)
 {
-	int fd = memfd_create(name, MFD_CLOEXEC);
+	int fd = memfd_create(name, MFD_CLOEXEC), ret = fd;
+	ssize_t n = 0;
 
-	return fd < 0 ? NULL : fdopen(fd, "w");
+	for (size_t done = 0; fd >= 0 && n >= 0 && done < len; done += n)
+		n = pwrite(fd, bytes + done, len - done, (off_t)done);
+	if (fd < 0 || n < 0)
+		ret = -1;
+	else if (fd < lowest)
+		ret = fcntl(fd, F_DUPFD_CLOEXEC, lowest);
+	if (ret < 0)
+		ret = -errno;
+	if (fd >= 0 && ret != fd)
+		close(fd);
+	return ret;
 }
 
-static int rewind_memory(FILE *file)
+static void print_details(const struct kbroker_message *message, FILE *file)
 {
-	return fflush(file) || ferror(file) || lseek(fileno(file), 0, SEEK_SET) ? -1 : 0;
-}
-
-static int export_value(const struct kbroker_message *message)
-{
-	FILE *file = open_memory("value");
-
-	if (!file)
-		return -1;
-	if (message->value_len)
-		fwrite(message->value, message->value_len, 1, file);
-	return rewind_memory(file) ?: dup2(fileno(file), STDIN_FILENO);
-}
-
-static int export_json(const struct kbroker_message *message)
-{
-	FILE *file = open_memory("job");
 	struct kbroker_message_header header;
 	struct kb_json js;
 	size_t pos = 0;
-	int fd;
 
-	if (!file)
-		return -1;
 	kb_json_init(&js, file, false);
 	kb_json_object(&js, NULL);
 	kb_json_bytes(&js, "key", message->key, message->key_len);
@@ -154,11 +188,44 @@ static int export_json(const struct kbroker_message *message)
 	kb_json_array_end(&js);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
-	fd = rewind_memory(file) ?: fcntl(fileno(file), F_DUPFD, SCRIPT_FDS);
-	return fd < 0 ? -1 : putenv(kb_asprintf("KBROKER_JOB=/proc/self/fd/%d", fd));
 }
 
-int kb_delivery_export(const struct kb_delivery *job)
+static int make_details(const struct kbroker_message *message)
 {
-	return export_value(&job->message) || export_variables(job) || export_json(&job->message) ? -1 : 0;
+	char *text;
+	size_t len;
+	FILE *file = open_memstream(&text, &len);
+	int ret;
+
+	if (!file)
+		return -ENOMEM;
+	print_details(message, file);
+	ret = ferror(file);
+	ret = fclose(file) || ret ? -ENOMEM : make_file("job", text, len, SCRIPT_FDS);
+	free(text);
+	return ret;
+}
+
+int kb_job_input_make(struct kb_job_input *input, const struct kb_delivery *job)
+{
+	*input = (struct kb_job_input){
+		.value = make_file("value", job->message.value, job->message.value_len, 0),
+		.details = make_details(&job->message),
+	};
+	if (input->value < 0 || input->details < 0)
+		return MIN(input->value, input->details);
+	make_variables(input, job);
+	return 0;
+}
+
+void kb_job_input_free(struct kb_job_input *input)
+{
+	if (input->value >= 0)
+		close(input->value);
+	if (input->details >= 0)
+		close(input->details);
+	while (input->own_count)
+		free(input->own[--input->own_count]);
+	free(input->own);
+	free(input->variables);
 }

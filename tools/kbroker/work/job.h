@@ -19,7 +19,24 @@ struct kb_delivery {
 	struct kbroker_message message;
 };
 
-/* Sets up this process's input and environment for the program that it executes next. Returns 0, or -1 with errno. */
-int kb_delivery_export(const struct kb_delivery *job);
+/**
+ * struct kb_job_input - what the command of a job gets
+ * @value: the file for its standard input
+ * @details: the file of KBROKER_JOB, which it inherits
+ * @variables: its environment
+ * @own: the entries that were made for it
+ * @own_count: their number
+ */
+struct kb_job_input {
+	int value;
+	int details;
+	char **variables;
+	char **own;
+	size_t own_count;
+};
+
+/* Returns 0 or a negative errno. In both cases, call kb_job_input_free(). */
+int kb_job_input_make(struct kb_job_input *input, const struct kb_delivery *job);
+void kb_job_input_free(struct kb_job_input *input);
 
 #endif /* KBROKER_TOOL_WORK_JOB_H */

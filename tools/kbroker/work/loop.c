@@ -8,14 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "kbroker.h"
-#include "work/children.h"
+#include "work/channel.h"
 #include "work/health.h"
 #include "work/loop.h"
+#include "work/program.h"
+#include "work/proxy.h"
 
 #define RESPAWN_MS	1000
 /* After --idle, a worker waits up to OVERTIME_MS for a job that is available, and looks for it every RECHECK_MS. */
@@ -24,10 +25,7 @@
 /* timeout(1) and a terminal that hangs up send their signal twice within this time. */
 #define ECHO_MS		100
 
-/* The statuses of shells, env(1) and the dynamic linker for a program that they cannot run */
-#define CANNOT_EXECUTE	126
-#define NOT_FOUND	127
-/* If this many jobs end with one of these statuses and none with another, the command is at fault, not the jobs. */
+/* If this many jobs end with status 126 or 127 and none with another, the command is at fault. */
 #define UNRUNNABLE_MAX	3
 
 /* Each signal takes the worker's end one step further. */
@@ -59,6 +57,7 @@ struct slot {
  * @queues: the queues
  * @health: their state, as the user was told it
  * @left: how many more commands may start; 0 once the worker is ending
+ * @ops: runs the commands
  * @children: the processes
  * @slots: their jobs
  * @running: how many there are
@@ -66,10 +65,9 @@ struct slot {
  * @active: when there last was something to do
  * @overtime: when --idle first passed with a job available; a later job or open makes it void
  * @recheck: before this time the worker does not exit for --idle
- * @unrunnable: jobs whose first attempt has ended with CANNOT_EXECUTE or NOT_FOUND
+ * @unrunnable: jobs whose first attempt has ended with KB_CANNOT_EXECUTE or KB_NOT_FOUND
  * @has_run: a command has ended in another way
  * @has_failed: a job was rejected or released
- * @output: standard output if it is a pipe that has a reader, or -1
  * @signals: the signals that end the worker
  * @obeyed: how many of them it has acted on
  * @status: the exit status
@@ -79,6 +77,7 @@ struct work {
 	struct kb_work_queues *queues;
 	struct kb_health health;
 	int64_t left;
+	const struct kb_children_ops *ops;
 	struct kb_children children;
 	struct slot *slots;
 	int running;
@@ -89,7 +88,6 @@ struct work {
 	int unrunnable;
 	bool has_run;
 	bool has_failed;
-	int output;
 	sigset_t signals;
 	int obeyed;
 	int status;
@@ -160,28 +158,11 @@ static void obey_signals(struct work *w)
 			w->slots[i].ending = KB_ENDING_STOP;
 		else if (!w->children.list[i].ending)
 			continue;
-		kb_children_end(&w->children, i, w->obeyed == SIGNALS_KILL ? 0 : KB_GRACE_MS);
+		w->ops->end(&w->children, i, w->obeyed == SIGNALS_KILL ? 0 : KB_GRACE_MS);
 	}
 }
 
 /* ---- starting jobs ---- */
-
-int kb_work_cannot_run(const char *program, int err)
-{
-	const char *hint = NULL;
-
-	if (err == ENOENT && !kb_program_check(program))
-		hint = "its interpreter is missing: check its first line, also for a carriage return";
-	else if (err == ENOENT && !access(program, F_OK))
-		hint = "a program in this directory needs ./ before its name";
-	else if (err == ENOENT && strchr(program, ' '))
-		hint =
-			"the command is not run by a shell: give its words separately, or use sh -c '...'";
-	else if (err == EACCES)
-		hint = "'chmod +x' makes a file executable";
-	kb_fail(err, hint, "cannot run %s: %s", program, strerror(err));
-	return NOT_FOUND;
-}
 
 /*
  * A job that the worker has lost, as by "group release", can come again while its first command runs. The device takes
@@ -207,7 +188,7 @@ static void start_job(struct work *w, const struct kb_delivery *job, int from)
 {
 	const struct kb_work_queue *queue = &w->queues->list[from];
 	const struct kb_work_options *options = w->options;
-	int ret = kb_children_start(&w->children, options->argv, job);
+	int ret = w->ops->start(&w->children, options->argv, job);
 
 	w->active = kb_mono_ms();
 	if (ret >= 0) {
@@ -221,7 +202,9 @@ static void start_job(struct work *w, const struct kb_delivery *job, int from)
 		return;
 	}
 	kbroker_worker_ack(queue->worker, &job->message, KBROKER_ACK_RETURN, 0);
-	if (ret == -EAGAIN || ret == -ENOMEM || ret == -ENFILE || ret == -ETXTBSY) {
+	if (ret == -ECANCELED) {
+		wind_down(w, KB_OK);
+	} else if (kb_program_may_run_later(-ret)) {
 		kb_warn_hint("if this persists, lower --jobs, or raise the limit on processes, memory or open files",
 			     "cannot run %s now: %s; trying again in a second", options->argv[0],
 			     strerror(-ret));
@@ -258,8 +241,8 @@ static void take_jobs(struct work *w)
 /* A script that lacks a program would turn the whole queue into dead letters. */
 static void check_runnable(struct work *w, const struct slot *slot, int status)
 {
-	if (!WIFEXITED(status) || (WEXITSTATUS(status) != CANNOT_EXECUTE && WEXITSTATUS(status) != NOT_FOUND) ||
-	    slot->verdict.type == KBROKER_ACK_LATER)
+	if (!WIFEXITED(status) || slot->verdict.type == KBROKER_ACK_LATER ||
+	    (WEXITSTATUS(status) != KB_CANNOT_EXECUTE && WEXITSTATUS(status) != KB_NOT_FOUND))
 		w->has_run = true;
 	if (w->has_run || slot->job.attempt > 1 || ++w->unrunnable != UNRUNNABLE_MAX)
 		return;
@@ -267,19 +250,19 @@ static void check_runnable(struct work *w, const struct slot *slot, int status)
 		"taking no more jobs: %s has exited with status %d for every job",
 		w->options->argv[0],
 		WEXITSTATUS(status));
-	wind_down(w, NOT_FOUND);
+	wind_down(w, KB_NOT_FOUND);
 }
 
 static void judge_exits(struct work *w)
 {
 	int i;
 
-	while ((i = kb_children_reap(&w->children)) >= 0) {
+	while ((i = w->ops->reap(&w->children)) >= 0) {
 		struct slot *slot = &w->slots[i];
 
 		kb_verdict_find(&slot->verdict, &w->options->later, slot->ending, w->children.list[i].status);
 		if (kb_verdict_repeats(&slot->verdict))
-			kb_children_end(&w->children, i, KB_GRACE_MS);
+			w->ops->end(&w->children, i, KB_GRACE_MS);
 	}
 }
 
@@ -294,7 +277,7 @@ static void finish_job(struct work *w, int i)
 		kb_verdict_give(&slot->verdict, &slot->job, queue->worker, w->health.topics[slot->queue].drops);
 	w->has_failed |= slot->verdict.type == KBROKER_ACK_REJECT || slot->verdict.type == KBROKER_ACK_RELEASE;
 	check_runnable(w, slot, w->children.list[i].status);
-	kb_children_free_slot(&w->children, i);
+	w->ops->free_slot(&w->children, i);
 	w->running--;
 	w->active = kb_mono_ms();
 }
@@ -309,9 +292,9 @@ static int64_t tend_jobs(struct work *w)
 		if (!runs_freely(w, i) || now < w->slots[i].deadline)
 			continue;
 		w->slots[i].ending = KB_ENDING_TIMEOUT;
-		kb_children_end(&w->children, i, KB_GRACE_MS);
+		w->ops->end(&w->children, i, KB_GRACE_MS);
 	}
-	look_at = kb_children_tend(&w->children);
+	look_at = w->ops->tend(&w->children);
 	for (i = 0; i < w->children.slots; i++)
 		if (kb_children_done(&w->children, i))
 			finish_job(w, i);
@@ -393,7 +376,7 @@ static void wait_event(struct work *w, int64_t until)
 	int64_t now = kb_mono_ms(), ms = sleep_ms(w, now, until);
 	struct timespec timeout = { ms / 1000, ms % 1000 * 1000000 };
 	struct pollfd fds[QUEUES + KB_WORK_TOPICS_MAX] = {
-		[OUTPUT] = { w->output },
+		[OUTPUT] = { w->children.output },
 		[CHILDREN] = { w->children.ended, POLLIN },
 		[HEALTH] = { kb_health_fd(&w->health), POLLIN },
 	};
@@ -407,16 +390,15 @@ static void wait_event(struct work *w, int64_t until)
 		fds[QUEUES + i].events = wants_job(w, now) ? POLLIN : 0;
 	}
 	pthread_sigmask(SIG_BLOCK, &w->signals, &before);
-	if (w->obeyed == signals_caught)
+	if (w->obeyed == signals_caught && !w->children.has_news)
 		ppoll(fds, QUEUES + w->queues->count, &timeout, &before);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	for (i = 0; i < w->queues->count; i++)
 		if (fds[QUEUES + i].revents & (POLLHUP | POLLERR))
 			kb_work_queues_lose(w->queues, i);
-	/* Each further command would die of SIGPIPE. */
 	if (fds[OUTPUT].revents) {
-		w->output = -1;
-		wind_down(w, KB_OK);
+		w->children.output = -1;
+		w->children.lacks_reader = true;
 	}
 }
 
@@ -427,8 +409,13 @@ static void work(struct work *w)
 	for (;;) {
 		judge_exits(w);
 		obey_signals(w);
+		/* Each further command would die of SIGPIPE. */
+		if (w->children.lacks_reader)
+			wind_down(w, KB_OK);
 		jobs_at = tend_jobs(w);
 		take_jobs(w);
+		if (w->ops->flush)
+			w->ops->flush();
 		if (kb_mono_ms() >= idle_end(w) && ends_idle(w))
 			return;
 		if (!w->left && !w->running)
@@ -443,12 +430,10 @@ static void work(struct work *w)
 
 static int begin(struct work *w)
 {
-	int err = kb_children_init(&w->children, (int)w->queues->jobs), ret;
-	struct stat st;
+	int err = w->ops->init(&w->children, (int)w->queues->jobs), ret;
 
 	if (err)
 		return kb_fail(err, NULL, "cannot start processes: %s", strerror(err));
-	w->output = !fstat(STDOUT_FILENO, &st) && S_ISFIFO(st.st_mode) ? STDOUT_FILENO : -1;
 	catch_signals(w);
 	kb_health_init(&w->health, w->queues);
 	ret = signals_caught ? KB_OK : kb_work_queues_open(w->queues);
@@ -463,6 +448,7 @@ int kb_work_run(const struct kb_work_options *options, struct kb_work_queues *qu
 	struct work w = { .options = options, .queues = queues, .left = options->count };
 	int closed;
 
+	w.ops = kb_channel_is_inside() ? &kb_children_proxy : &kb_children_local;
 	w.slots = kb_alloc(queues->jobs * sizeof(*w.slots));
 	w.status = begin(&w);
 	if (w.status == KB_OK)

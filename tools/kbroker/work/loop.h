@@ -22,8 +22,6 @@ struct kb_work_options {
 	struct kb_later later;
 };
 
-/* Reports that @program cannot be run for the errno @err, and returns the exit status for that. */
-int kb_work_cannot_run(const char *program, int err);
 /* Opens @queues, works on them and closes them. Returns the exit status. */
 int kb_work_run(const struct kb_work_options *options, struct kb_work_queues *queues);
 

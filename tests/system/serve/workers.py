@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""kbroker-serve work and transform: the command runs on the host, as the caller."""
+import contextlib
+import json
+import os
+import re
+import signal
+import socket
+import sqlite3
+import struct
+import textwrap
+from pathlib import Path
+
+from serve_lib import (AS_USER, HOME, PATIENCE, TOP, UID, Broker, call, directory, ends, proc_file,
+                       processes, run, spawn, write)
+from tap import equal, say
+from waits import comes_true, wait_for
+
+HANGS = ("sh", "-c", "sleep 777 >/dev/null & exec sleep 778")
+
+
+def topic(name, *values, partitions=1):
+    call("topic", "create", name, "--partitions", partitions)
+    call("produce", name, given="".join(f"{value}\n" for value in values))
+    return name
+
+
+def work(name, *words, **more):
+    return call("work", name, "-qG", f"{name}-workers", *words, **more)
+
+
+def worker(name, *words, **more):
+    return spawn("work", name, "-qG", f"{name}-workers", *words, **more)
+
+
+def values(name):
+    return call("consume", name, "-o", "earliest", "-e")[1].splitlines()
+
+
+def sleepers():
+    return [pid for pid in processes() if proc_file(pid, "cmdline").startswith("sleep\x0077")]
+
+
+def hang(process):
+    """Waits until the command of HANGS has both of its processes."""
+    wait_for(lambda: len(sleepers()) == 2, PATIENCE, 0.01)
+    return process
+
+
+def attempt(name):
+    return work(name, "-c", 1, "sh", "-c", "echo $KBROKER_ATTEMPT")[1].strip()
+
+
+def surroundings():
+    app = directory("app")
+    script = ("id -u; pwd; echo $OWN $SET; ulimit -n; umask; cat; "
+              "exec grep -E '^Sig(Ign|Blk)' /proc/self/status")
+    limited = (*AS_USER, "sh", "-c", 'ulimit -n 333; umask 027; exec "$@"', "-")
+    direct = call("sh", "-c", script, program=limited, cwd=app, env={"OWN": "a", "SET": "b"},
+                  given="job")
+    equal("a job has the caller's user, directory, variables, limits and signals",
+          call("-e", "SET=b", "work", topic("own", "job"), "-qG", "own", "-c", 1, "sh", "-c", script,
+               program=(*limited, "kbroker-serve"), cwd=app, env={"OWN": "a"}), direct)
+    ends("and no descriptor but its job's",
+         work(topic("fds", 1), "-c", 1, "sh", "-c", "echo $KBROKER_JOB; ls /proc/$$/fd"), 0,
+         r"\A/proc/self/fd/(\d+)\n0\n1\n\1\n2\n\Z")
+    topic("whole")
+    call("produce", "whole", "--input", "json", given=json.dumps({
+        "key": "k", "payload": "v" * 900_000, "headers": ["LD_PRELOAD", "/x", "a=b", "c"]}))
+    status, output, _ = work("whole", "-c", 1, "sh", "-c", "wc -c; cat $KBROKER_JOB; env")
+    length, details, *variables = output.splitlines()
+    equal("a large job arrives whole", (status, length, json.loads(details)["key"]),
+          (0, "900000", "k"))
+    equal("and its headers have their prefix",
+          {each for each in variables if re.search("HEADER|LD_|SERVE|VIA", each)},
+          {"KBROKER_HEADER_LD_PRELOAD=/x", "KBROKER_HEADER_A_B=c"})
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        ends("localhost is the host's", work(topic("local", 1), "-c", 1, "bash", "-c",
+             f": >/dev/tcp/localhost/{server.getsockname()[1]} && echo reached"), 0, "reached")
+
+
+def database():
+    insert = write("insert.py", "import sqlite3\nwith sqlite3.connect('db', timeout=60) as db:\n"
+                                "    db.execute('insert into rows values (1)')\n")
+    write("db", "")
+    with contextlib.closing(sqlite3.connect("db", timeout=60, isolation_level=None)) as db:
+        db.execute("pragma synchronous=off")
+        db.execute("create table rows (n)")
+        process, own = worker(topic("rows", *range(20)), "-c", 20, "python3", insert), 0
+        while process.poll() is None:
+            own += db.execute("insert into rows values (0)").rowcount
+            with contextlib.suppress(Exception):
+                process.wait(0.005)
+        equal("jobs and a program of the host share a SQLite file",
+              db.execute("select count(*), sum(n) from rows").fetchone(), (own + 20, 20))
+
+
+def options():
+    ends("statuses reject, delay and release",
+         call("work", topic("statuses", 65, 75, 3), "-G", "s", "-c", 3, "--later", "75=1h", "sh",
+              "-c", "exit $(cat)"),
+         0, "is rejected\n.*delayed for 60 min.*\n.*status 3; the job is released")
+    ends("--then names the second topic", work(topic("first"), "--then", topic("second", 1), "-c",
+                                               1, "sh", "-c", "echo $KBROKER_TOPIC"), 0, "second")
+    meet = "touch met.$(cat); until [ $(ls met.* | wc -l) = 4 ]; do sleep 0.01; done"
+    equal("--jobs runs commands side by side",
+          work(topic("four", *range(4)), "-j", 4, "-c", 4, "sh", "-c", meet), (0, "", ""))
+    status, output, _ = work(topic("many", *range(500)), "-j", 8, "--idle", "1ms", "awk", "1")
+    equal("each of many jobs runs once", (status, sorted(map(int, output.split()))),
+          (0, list(range(500))))
+    ends("--timeout ends a command", work(topic("slow", 1), "-c", 1, "--timeout", "200ms", *HANGS),
+         0, "timed out")
+    equal("with all of its processes", sleepers(), [])
+    ends("a missing program gives 127", work("slow", "absent"), 127, "cannot run absent")
+    write("crlf", "#!/bin/sh\r\n").chmod(0o755)
+    status, _, errors = work(topic("unrun", 1), "./crlf")
+    equal("so does a missing interpreter, which is told once",
+          (status, errors.count("carriage return"), attempt("unrun")), (127, 1, "1"))
+    ends("an absent topic is named", work("absent", "cat"), 1, "'kbroker-serve topic create absent")
+    ends("a wrong option gives 2", work("slow", "--later", "x", "cat"), 2, "--later")
+    process = worker(topic("piped", *range(1000)), "awk", "1")
+    process.stdout.readline()
+    process.stdout.close()
+    equal("a worker ends with its output's reader", process.wait(PATIENCE), 0)
+
+
+def signals():
+    ends("a signal lets the job finish, and no other one begin",
+         work(topic("gentle", 1, 2), "sh", "-c", "kill $PPID; sleep 0.1; cat"), 0, r"\A1(?!2)")
+    process = hang(spawn("work", topic("firm", 1), "-G", "firm-workers", *HANGS))
+    process.send_signal(signal.SIGINT)
+    say(any("waiting for 1 job" in line for line in process.stderr), "the first signal waits")
+    wait_for(lambda: process.poll() is not None or process.send_signal(signal.SIGINT), PATIENCE, 1)
+    equal("the second one ends the command, and its attempt does not count",
+          (process.returncode, sleepers(), attempt("firm")), (1, [], "1"))
+    hang(worker(topic("killed", 1), *HANGS)).kill()
+    equal("the job of a killed worker comes again, after its processes have ended",
+          (attempt("killed"), sleepers()), ("2", []))
+    process = hang(worker(topic("inside", 1), *HANGS))
+    call("exec", "sh", "-c", "kill -9 $(grep -lx kbroker /proc/[0-9]*/comm | cut -d/ -f3)")
+    equal("so does that of a worker whose part inside is killed",
+          (attempt("inside"), sleepers(), process.wait(PATIENCE)), ("2", [], 137))
+
+
+def transforms():
+    def transform(name, *words):
+        return "transform", name, topic(f"{name}-out"), "-G", name, *words
+
+    ends("a transform runs the host's program",
+         call(*transform(topic("low", "hello"), "--idle", "1ms", "sh", "-c",
+                         'sed "s/$/ $KBROKER_TOPIC $KBROKER_PARTITION $OWN $(id -u)/"'),
+              env={"OWN": "own"}), 0, "")
+    equal("with the caller's variables", values("low-out"), [f"hello low 0 own {UID}"])
+    words = transform(topic("mixed", 1, "bad", 3), "--idle", "1ms")
+    picky = ("awk", '/bad/ { print "no" >"/dev/stderr"; exit 3 } 1')
+    ends("a bad record stops it", call(*words, *picky), 65, "no\n.*mixed/0/1: .* status 3")
+    ends("or becomes a dead letter", call(*words, "--dead-letters", topic("bad"), *picky), 0, "")
+    equal("while the others pass", (values("mixed-out"), values("bad")), (["1", "3"], ["bad"]))
+    ends("an output of 100 MB fits into the default memory",
+         call(*transform(topic("large", *range(100)), "-z", "lz4", "--idle", "1ms", "sh", "-c",
+                         "n=$(wc -l); yes $(printf %099999d 0) | head -n $((10 * n))")), 0, "")
+    ends("a missing interpreter gives 127", call(*transform(topic("script", 1), "./crlf")), 127,
+         "carriage return")
+    process = spawn(*transform(topic("daemon", 1), "sh", "-c", "cat; sleep 770 >/dev/null &"))
+    wait_for(lambda: values("daemon-out"), PATIENCE)
+    process.terminate()
+    equal("SIGTERM ends it, although its command has left a process", process.wait(PATIENCE), 0)
+    for pid in sleepers():
+        os.kill(pid, signal.SIGKILL)
+    wait_for(lambda: not sleepers(), PATIENCE)
+    words = transform(topic("again", 1, 2))
+    process = hang(spawn(*words, *HANGS))
+    process.terminate()
+    equal("and ends a run", (process.wait(PATIENCE), sleepers()), (0, []))
+    process = spawn(*words, "sh", "-c", "trap '' TERM; sleep 777 & sleep 778")
+    hang(process)
+    wait_for(lambda: process.terminate() or process.poll() is not None, PATIENCE, 0.2)
+    say(process.returncode == -signal.SIGTERM and comes_true(lambda: not sleepers()),
+        "a second signal kills it and its command", process.returncode)
+    hang(spawn(*words, *HANGS)).kill()
+    call(*words, "--idle", "1ms", "cat")
+    equal("the batch of a killed transform comes again, once",
+          (values("again-out"), sleepers()), (["1", "2"], []))
+
+
+def main():
+    with Broker("--no-web"):
+        surroundings()
+        database()
+        options()
+        signals()
+        transforms()
+
+
+def ends_of_broker():
+    for name in "stopped", "killed":
+        broker = Broker("--no-web", "--data", name)
+        idle, busy = worker(topic("none"), "cat"), hang(worker(topic("job", 1), *HANGS))
+        wait_for(lambda: "none" in call("group", "describe", "none-workers")[1], PATIENCE)
+        if name == "killed":
+            broker.crash()
+        else:
+            broker.end(signal.SIGTERM)
+        for process in idle, busy:
+            ends(f"a worker fails when its broker is {name}",
+                 (process.wait(PATIENCE), process.stderr.read()), 1, "the broker has stopped")
+        with Broker("--no-web", "--data", name):
+            equal("its command has ended, and the job comes again",
+                  (sleepers(), work("job", "-c", 1, "cat")[1]), ([], "1"))
+
+
+def mock_broker():
+    """A broker that sends what the part inside never would"""
+    def message(kind, slot=0, number=0, body=b"", length=None):
+        return struct.pack("=IiqQ", kind, slot, number, length or len(body)) + body
+
+    def job(name=b"t", value_len=0):
+        return message(1, body=struct.pack("=256sqqiIiiiI", name, 0, 0, 0, 0, 1, -1, value_len, 0))
+
+    cases = {
+        "a job beyond --jobs": job() + job(), "a job with a wrong length": job(value_len=9),
+        "a topic without an end": job(b"t" * 256), "a huge job": message(1, length=1 << 40),
+        "a slot that is not its own": message(2, slot=1), "an empty slot": message(3),
+        "freeing a command that runs": job() + message(3), "an unknown kind": job() + message(99),
+    }
+    with socket.socket(socket.AF_UNIX) as server:
+        server.bind(str(directory("mock") / "socket"))
+        os.chown("mock/socket", UID, UID)
+        server.listen()
+        for name, sent in cases.items():
+            process = spawn("-d", "mock", "work", "t", "-G", "g", "sleep", "777")
+            with server.accept()[0] as channel:
+                channel.sendall(struct.pack("=II", ord("h"), 2) + b"1\0" + sent)
+                status = process.wait(PATIENCE)
+            server.accept()[0].close()
+            say(status == 1 and "invalid message" in process.stderr.read() and not sleepers(),
+                f"the host refuses {name}", status)
+
+
+def manual():
+    """The recipe of serve/run.rst, as it stands there."""
+    section = (TOP / "Documentation/serve/run.rst").read_text().split("\nRun workers and")[1]
+    start, *commands = textwrap.dedent(re.search(r"::\n\n((?:  .*\n)+)", section)[1]).splitlines()
+    write(directory("recipe") / "job.py", "import sys\nopen('done', 'a').write(sys.stdin.read())\n")
+    with Broker(*start.rstrip("& ").split()[1:], cwd="recipe"):
+        script = "\n".join(commands).replace(" work ", " work --count 1 ")
+        ends("the manual's worker runs",
+             call("-ec", script, program=(*AS_USER, "bash"), cwd="recipe"), 0, "")
+        equal("and has done its job", Path(HOME, "recipe/done").read_text().strip(), "hello")
+
+
+run(main, ends_of_broker, mock_broker, manual)
