@@ -7,7 +7,7 @@ from pathlib import Path
 
 from serve_clients import kcat
 from serve_filter import LANDLOCK_CREATE_RULESET, has_landlock, take_away
-from serve_lib import HOME, Broker, directory, run, write
+from serve_lib import HOME, Broker, directory, ends, run, write
 from tap import diag, equal, say
 
 PROGRAM = """import kbroker
@@ -71,9 +71,8 @@ def share():
 def host_files():
     file = write("private/file", "contents")
     with Broker("--host-files") as broker:
-        equal("--host-files can be read, and changes stay inside",
-              (broker.sh(f"echo ! >>{file}; sync; cat {file}"), file.read_text()),
-              ("contents!\n", "contents"))
+        equal("--host-files can be read", broker.sh(f"cat {file}"), "contents")
+        ends("but not changed", broker.exec("tee", "-a", file, given="!"), 1, "Read-only")
         equal("a mount of hostfs can only read", through_hostfs(broker, "private"), (True, False))
         equal("the user's rights apply", broker.exec("cat", "unreadable")[:2], (1, ""))
         equal("HOME is the host's", broker.sh("echo $HOME"), f"{HOME}\n")

@@ -266,7 +266,7 @@ void ks_confine_kernel(const struct ks_plan *plan, int program)
 	if (plan->host_files || *plan->shares)
 		allow(filter, READING_CALLS);
 	if (*plan->shares)
-		allow(filter, WRITING_CALLS);
+		allow(filter, WRITING_CALLS " flock pwritev2");
 	else if (plan->host_files)
 		allow_reading(filter);
 	check(seccomp_load(filter));

@@ -47,7 +47,7 @@ static bool look_inside(void)
 		return false;
 	ks_word(&own, DISK);
 	while ((mount = getmntent(file)))
-		if ((!strcmp(mount->mnt_type, "hostfs") || !strcmp(mount->mnt_type, "9p")) &&
+		if ((!strncmp(mount->mnt_type, "hostfs", 6) || !strcmp(mount->mnt_type, "9p")) &&
 		    hasmntopt(mount, "rw"))
 			ks_word(&shares, "%s", mount->mnt_dir);
 		else if (!strcmp(mount->mnt_type, "kbroker"))

@@ -63,6 +63,11 @@ void clock_answered(int64_t host_ms);
 void root_mount_early(void);
 void root_switch(void);
 void root_copy_file(const struct ks_frame *file);
+void root_refresh(void);
+bool root_is_share(dev_t device);
+
+/* locks.c */
+void locks_refuse_in_shares(void);
 
 /* network.c */
 int network_listen(int port);

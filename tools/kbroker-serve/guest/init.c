@@ -318,6 +318,7 @@ int main(void)
 		obey(next_frame());
 	brokers_set_defaults();
 	root_switch();
+	locks_refuse_in_shares();
 	routes_start();
 	refusals = remote_open_refusals(KS_S3_CONFIG);
 	sessions = network_listen(KS_PORT_SESSIONS);

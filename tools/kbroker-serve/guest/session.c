@@ -57,6 +57,7 @@ static void take_variables(char **words)
 
 static void execute(char **words, bool terminal)
 {
+	root_refresh();
 	if (!words[0] || (chdir(words[0]) && chdir("/")))
 		exit(1);
 	if (words[1])

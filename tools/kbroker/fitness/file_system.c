@@ -38,7 +38,7 @@ static const struct {
 	{ "@(tmpfs|devtmpfs|ramfs|rootfs)", KB_UNFIT, IN_MEMORY },
 	{ "@(overlay|aufs)", KB_UNFIT,
 	  "is a layer that is usually deleted with its container, and may ignore syncs" },
-	{ "@(nfs*|cifs|smb*|ceph|9p|afs|lustre|fuse*|virtiofs|vboxsf|hostfs)", KB_UNFIT,
+	{ "@(nfs*|cifs|smb*|ceph|9p|afs|lustre|fuse*|virtiofs|vboxsf|hostfs*)", KB_UNFIT,
 	  "leaves syncs and locks to another machine or program" },
 	{ "*", KB_FIT_UNKNOWN, "is not one that kbroker is tested on" },
 };
