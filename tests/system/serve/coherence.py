@@ -54,8 +54,8 @@ class Agent(contextlib.AbstractContextManager):
 
     def __init__(self, broker=None):
         words = ("python3", "-Sc", AGENT)
-        self.process = (spawn("exec", "--data", broker.data, *words, cwd="shared") if broker else
-                        spawn(*words, program=(), cwd="shared", user=UID, group=UID))
+        self.process = (spawn("exec", "--data", broker.data, *words, cwd="common") if broker else
+                        spawn(*words, program=(), cwd="common", user=UID, group=UID))
 
     def send(self, line):
         print(line, file=self.process.stdin, flush=True)
@@ -97,7 +97,7 @@ def scripts(broker):
     def put(path, word):
         write(path, f"#!/bin/sh\necho {word}\n").chmod(0o755)
 
-    for place in (HOME, Path("/tmp"), HOME / "shared"):
+    for place in (HOME, Path("/tmp"), HOME / "common"):
         script, said = place / "script", []
         said.append(broker.exec(script)[0])
         put(script, "first")
@@ -121,7 +121,7 @@ def scripts(broker):
 
 
 def contents(inside):
-    file = write("shared/data", "one\n")
+    file = write("common/data", "one\n")
     inside("(f := os.open('data', os.O_RDWR | os.O_APPEND), os.read(f, 99))")
     with file.open("a") as host:
         host.write("two\n")
@@ -189,10 +189,10 @@ def lock_crosses(broker, inside, name, path):
 
 
 def locks(broker, inside):
-    file = write("shared/file", "")
+    file = write("common/file", "")
     for name in LOCKS:
         lock_crosses(broker, inside, name, file)
-    lock_crosses(broker, inside, "flock", directory("shared/directory"))
+    lock_crosses(broker, inside, "flock", directory("common/directory"))
     equal("locks in /tmp work", inside("fcntl.flock(open('/tmp/lock', 'w'), fcntl.LOCK_EX)"),
           "None")
     if QEMU:
@@ -209,7 +209,7 @@ def locks(broker, inside):
 
 def databases(inside):
     for mode in ("delete", "wal"):
-        path = write(f"shared/{mode}.db", "")
+        path = write(f"common/{mode}.db", "")
         with Agent() as host:
             host(f"(db := sqlite3.connect('{path}')).executescript("
                  f"'pragma journal_mode = {mode}; create table t (side)')")
@@ -225,7 +225,7 @@ def databases(inside):
 
 
 def with_host_files():
-    with Broker("--no-web", "--outbound", "--share", "shared", *KERNEL_OPTIONS) as broker:
+    with Broker("--no-web", "--outbound", "--share", "common", *KERNEL_OPTIONS) as broker:
         check_kernel(broker)
         writes(broker)
         write("hosts", "192.0.2.1 later\n")
@@ -237,12 +237,12 @@ def with_host_files():
             locks(broker, inside)
             databases(inside)
         broker.sh("kbroker -q topic create t; echo a | kbroker -q produce t; kbroker backup copy",
-                  cwd="shared")
-        say(any(Path("shared/copy").iterdir()), "a backup needs no lock of the host")
+                  cwd="common")
+        say(any(Path("common/copy").iterdir()), "a backup needs no lock of the host")
 
 
 def without_them():
-    with Broker("--no-web", "--share", "shared", "--share", "host") as broker:
+    with Broker("--no-web", "--share", "common", "--share", "host") as broker:
         changes = (f"echo >{HOME}/new", f"mkdir {HOME}/../new")
         equal("the directories above a share are read-only", failing(broker, *changes), changes)
 
@@ -251,7 +251,7 @@ def prepare():
     choose_kernel()
     sh("mount", "-t", "tmpfs", "tmp", "/tmp")
     sh("mount", "--bind", write("hosts", ""), "/etc/hosts")
-    sh("mount", "-t", "tmpfs", "-o", "size=64k", "small", directory(directory("shared") / "small"))
+    sh("mount", "-t", "tmpfs", "-o", "size=64k", "small", directory(directory("common") / "small"))
 
 
 run(prepare, with_host_files, *(() if KASAN else (without_them,)))

@@ -101,9 +101,9 @@ static void mount_host(const char *source, const char *tag, const char *path, un
 static void mount_layer(const char *lower, const char *path, const char *layer)
 {
 	make_dirs(TEXT("%s/upper", layer));
-	make_dirs(TEXT("%s/work", layer));
+	make_dirs(TEXT("%s/spare", layer));
 	mount_at("layer", path, "overlay", 0,
-		 TEXT("lowerdir=%s,upperdir=%s/upper,workdir=%s/work", lower, layer, layer));
+		 TEXT("lowerdir=%s,upperdir=%s/upper,workdir=%s/spare", lower, layer, layer));
 }
 
 static bool make_immutable(const char *dir)
@@ -125,7 +125,7 @@ static void mount_tmp(void)
 
 	if (!lstat(HOST "/tmp", &st) && S_ISDIR(st.st_mode)) {
 		mount_layer(HOST "/tmp", NEW "/tmp", "/mnt/tmp-layer");
-		if (!chmod(NEW "/tmp", 01777) && make_immutable("/mnt/tmp-layer/work/work"))
+		if (!chmod(NEW "/tmp", 01777) && make_immutable("/mnt/tmp-layer/spare/work"))
 			return;
 	}
 	mount_at("tmp", NEW "/tmp", "tmpfs", 0, NULL);

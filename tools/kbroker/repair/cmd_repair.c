@@ -99,8 +99,9 @@ static int lock_dir(const char *dir, struct kb_disk *disk)
 	if (fd < 0 || (fresh ? !geteuid() && fchown(fd, st.st_uid, st.st_gid) : fstat(fd, &st)))
 		return kb_fail_errno(errno, "cannot lock %s", dir);
 	if (fcntl(fd, F_SETLK, &lock))
-		return kb_fail(EBUSY, "run 'kbroker broker stop' first",
-			       "%s is in use by a broker or another repair", dir);
+		return errno == ENOLCK ? kb_fail_errno(errno, "cannot lock %s", dir) :
+			kb_fail(EBUSY, "run 'kbroker broker stop' first",
+				"%s is in use by a broker or another repair", dir);
 	disk->top = dir;
 	disk->uid = st.st_uid;
 	disk->gid = st.st_gid;
