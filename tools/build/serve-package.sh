@@ -11,7 +11,7 @@ package=$KB_TOP/tools/kbroker-serve/package
 choose_package()
 {
 	set_target "${1:-}"
-	built=$KB_BUILD/serve$suffix launcher=$tools/kbroker-serve
+	built=$KB_BUILD/serve$suffix launcher=$tools/kbroker-serve mirror=$tools/kbroker-mirror
 	out=$KB_BUILD/serve-packages$suffix
 	emulator=()
 	[ "$arch" != arm64 ] || emulator=("$sysroot/usr/bin/qemu-system-aarch64")
@@ -82,7 +82,8 @@ add_pages()
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
 image_libraries() { libraries_of "${image_programs[@]}"; }
 
-# launcher_libraries: also those that it loads on demand, for --probe-port and for a role in S3
+# launcher_libraries: also those that it loads on demand, for --probe-port and for a role in S3, and
+# those of the program that it runs for "transform --bootstrap-server"
 launcher_libraries()
 {
 	local http xml curl linked
@@ -91,7 +92,7 @@ launcher_libraries()
 	xml=$(find_library libexpat.so.1) || kb_die "the library libexpat is missing"
 	curl=$(find_library libcurl-gnutls.so.4 || find_library libcurl.so.4) ||
 		kb_die "the library libcurl is missing"
-	linked=$(libraries_of "$launcher" "$http" "$xml" "$curl" "${emulator[@]}")
+	linked=$(libraries_of "$launcher" "$mirror" "$http" "$xml" "$curl" "${emulator[@]}")
 	# The emulator may be linked with one of them.
 	printf '%s\n' "$http" "$xml" "$curl" "$linked" | awk -F / '!seen[$NF]++'
 }
@@ -124,8 +125,10 @@ add_portable()
 	install -m 755 -t "$lib" "${libraries[@]}" "${emulator[@]}"
 	mv "$lib"/ld-linux-* "$lib/kbroker-serve"
 	install -s --strip-program="${cross}strip" -m 755 "$launcher" "$lib/launcher"
+	install -s --strip-program="${cross}strip" -m 755 "$mirror" "$lib/mirror"
+	ln -s ../kbroker-serve "$lib/kbroker-mirror"
 	# Unlike a RUNPATH, an RPATH outranks LD_LIBRARY_PATH, and serves the libraries, too.
-	for name in launcher "${emulator[@]##*/}"; do
+	for name in launcher mirror "${emulator[@]##*/}"; do
 		patchelf --force-rpath --set-rpath "\$ORIGIN" "$lib/$name"
 	done
 	# The host's NSS modules belong to another glibc. Those for files and DNS are built in.

@@ -40,7 +40,7 @@ struct settings {
 	char *ignored;
 };
 
-/* A mirror's promises depend on these, or their values are Java's classes. */
+/* Exactly-once delivery depends on these, or their values are Java's classes. */
 static const char *const overruled[] = {
 	"bootstrap.servers", "metadata.broker.list", "group.*", "enable.auto.*", "auto.commit.*", "auto.offset.reset",
 	"isolation.level", "allow.auto.create.topics", "enable.partition.eof", "check.crcs", "transactional.id",
@@ -65,7 +65,7 @@ void kb_client_set(rd_kafka_conf_t *conf, const char *name, const char *value)
 
 	if (rd_kafka_conf_set(conf, name, value, why, sizeof(why)) == RD_KAFKA_CONF_OK)
 		return;
-	fprintf(stderr, "kbroker mirror: librdkafka refuses %s: %s\n", name, why);
+	fprintf(stderr, "kbroker: librdkafka refuses %s: %s\n", name, why);
 	abort();
 }
 
@@ -354,7 +354,8 @@ static int apply_file(rd_kafka_conf_t *conf, const char *path)
 		free(where);
 	}
 	if (!ret && set.ignored && !remarked)
-		kb_remark("%s: a mirror does not use %s", path, set.ignored);
+		kb_remark("%s: a %s does not use %s", path,
+			  kb.object->cmds == kb_cmds_transform ? "transform" : "mirror", set.ignored);
 	remarked = true;
 	free(set.ignored);
 	kb_properties_free(&set.props);
@@ -369,26 +370,35 @@ static void drop_log(const rd_kafka_t *client, int level, const char *facility, 
 	(void)text;
 }
 
-rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *const *defaults)
+rd_kafka_conf_t *kb_client_conf_for(const char *id, const char *servers, const char *path,
+				    const char *const *defaults)
 {
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
-	char *id = kb_asprintf("kbroker-mirror-%s", mirror->name);
 	char debug[256] = "";
 	size_t size = sizeof(debug);
 
 	kb_client_set(conf, "client.id", id);
-	free(id);
 	kb_client_set(conf, "socket.keepalive.enable", "true");
 	for (; defaults && defaults[0]; defaults += 2)
 		kb_client_set(conf, defaults[0], defaults[1]);
-	if (mirror->client_config && apply_file(conf, mirror->client_config)) {
+	if (path && apply_file(conf, path)) {
 		rd_kafka_conf_destroy(conf);
 		return NULL;
 	}
-	kb_client_set(conf, "bootstrap.servers", mirror->servers);
+	kb_client_set(conf, "bootstrap.servers", servers);
 	kb_client_set(conf, "allow.auto.create.topics", "false");
 	if (rd_kafka_conf_get(conf, "debug", debug, &size) != RD_KAFKA_CONF_OK || !debug[0])
 		rd_kafka_conf_set_log_cb(conf, drop_log);
+	return conf;
+}
+
+rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *const *defaults)
+{
+	char *id = kb_asprintf("kbroker-mirror-%s", mirror->name);
+	rd_kafka_conf_t *conf;
+
+	conf = kb_client_conf_for(id, mirror->servers, mirror->client_config, defaults);
+	free(id);
 	return conf;
 }
 

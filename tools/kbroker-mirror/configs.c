@@ -54,6 +54,24 @@ static const struct copied {
 	{ "segment.ms", 1, INT64_MAX },
 };
 
+void kb_configs_take(struct kb_config_list *configs, const rd_kafka_ConfigResource_t *resource)
+{
+	size_t count;
+	const rd_kafka_ConfigEntry_t **entries = rd_kafka_ConfigResource_configs(resource, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		rd_kafka_ConfigSource_t origin = rd_kafka_ConfigEntry_source(entries[i]);
+		const char *value = rd_kafka_ConfigEntry_value(entries[i]);
+		struct kb_config *config;
+
+		if (!value)
+			continue;
+		config = kb_config_list_put(configs, rd_kafka_ConfigEntry_name(entries[i]), value,
+					    origin != RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
+		config->is_unset = origin == RD_KAFKA_CONFIG_SOURCE_DEFAULT_CONFIG;
+	}
+}
+
 const char *kb_configs_value(const struct kb_config_list *configs, const char *name, const char *otherwise)
 {
 	const struct kb_config *config = kb_config_list_find(configs, name);

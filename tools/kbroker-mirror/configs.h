@@ -6,6 +6,8 @@
 #ifndef KBROKER_MIRROR_CONFIGS_H
 #define KBROKER_MIRROR_CONFIGS_H
 
+#include <librdkafka/rdkafka.h>
+
 #include "transfer/catalog.h"
 
 /*
@@ -14,6 +16,8 @@
  */
 #define KB_CONFIG_SUSPENDED "retention.bytes"
 
+/** kb_configs_take() - add the configs of librdkafka's answer that have a value */
+void kb_configs_take(struct kb_config_list *configs, const rd_kafka_ConfigResource_t *resource);
 const char *kb_configs_value(const struct kb_config_list *configs, const char *name, const char *otherwise);
 int64_t kb_configs_number(const struct kb_config_list *configs, const char *name, int64_t otherwise);
 /** kb_configs_policy_has() - does cleanup.policy in @configs include @word ("compact" or "delete")? */

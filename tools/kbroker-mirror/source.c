@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "configs.h"
 #include "certs.h"
 #include "identity.h"
 #include "kbroker.h"
@@ -250,25 +251,14 @@ static bool is_refusal(rd_kafka_resp_err_t err)
 static void take_configs(struct kb_source_survey *survey, const rd_kafka_ConfigResource_t *resource)
 {
 	struct kb_source_topic *topic = find(survey, rd_kafka_ConfigResource_name(resource) ?: "");
-	size_t i, count;
-	const rd_kafka_ConfigEntry_t **entries = rd_kafka_ConfigResource_configs(resource, &count);
+	size_t count;
 
 	if (!topic)
 		return;
+	rd_kafka_ConfigResource_configs(resource, &count);
 	topic->configs_error = rd_kafka_ConfigResource_error(resource);
 	topic->configs_refused = topic->configs_error ? is_refusal(topic->configs_error) : !count;
-	for (i = 0; i < count; i++) {
-		rd_kafka_ConfigSource_t origin = rd_kafka_ConfigEntry_source(entries[i]);
-		const char *value = rd_kafka_ConfigEntry_value(entries[i]);
-		struct kb_config *config;
-
-		if (!value)
-			continue;
-		config = kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]),
-					    value,
-					    origin != RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
-		config->is_unset = origin == RD_KAFKA_CONFIG_SOURCE_DEFAULT_CONFIG;
-	}
+	kb_configs_take(&topic->configs, resource);
 }
 
 static void ask_configs(struct kb_source *source, struct kb_source_survey *survey)

@@ -201,6 +201,12 @@ static bool takes_any_module(const struct kb_object *obj, const struct kb_cmd *c
 	return false;
 }
 
+/* Such a command needs neither the module nor a broker of kbroker-serve. */
+static bool uses_network(void)
+{
+	return kb.object->cmds == kb_cmds_transform && kb_opt_has("bootstrap-server");
+}
+
 static int run_command(int argc, char **argv)
 {
 	/* As with "logs", the options that choose the broker may follow "report". */
@@ -235,7 +241,9 @@ static int run_command(int argc, char **argv)
 	if (chooses_broker)
 		kb.via = via_words(kb_program());
 	spell_choices(kb.cmd->args, n, words);
-	if (inside && kb.object->cmds != kb_cmds_help && kb.object->cmds != kb_cmds_completion)
+	if (uses_network())
+		ret = (kb.netns ? enter_netns(kb.netns) : KB_OK) ?: kb.cmd->run(n, words);
+	else if (inside && kb.object->cmds != kb_cmds_help && kb.object->cmds != kb_cmds_completion)
 		ret = kb_serve_inside(inside, n, words);
 	else
 		ret = kb_served_check() ?: (kb.netns ? enter_netns(kb.netns) : KB_OK) ?:

@@ -4,7 +4,8 @@
  * the bundled ld.so, wherever these lie. A script needs a shell, which changes the environment.
  *
  * That ld.so is called lib/kbroker-serve, because the process gets its name. It is /proc/self/exe,
- * too, so the launcher looks for its kernel in lib.
+ * too, so the launcher looks for its kernel in lib. It also finds kbroker-mirror there, which is a
+ * link to this program, and runs lib/mirror.
  */
 #include <err.h>
 #include <errno.h>
@@ -12,18 +13,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <unistd.h>
 
 int main(int argc, char **argv)
 {
 	char **words = calloc(argc + 5, sizeof(*words));
 	char *self = realpath("/proc/self/exe", NULL), *dir;
+	const char *called = strrchr((char *)getauxval(AT_EXECFN), '/');
+	bool is_mirror = called && !strcmp(called, "/kbroker-mirror");
 
 	if (!self)
 		err(1, "cannot read /proc/self/exe");
 	dir = dirname(self);
 	if (!words || asprintf(&words[0], "%s/lib/kbroker-serve", dir) < 0 ||
-	    asprintf(&words[4], "%s/lib/launcher", dir) < 0)
+	    asprintf(&words[4], "%s/lib/%s", dir, is_mirror ? "mirror" : "launcher") < 0)
 		errx(1, "out of memory");
 	words[1] = "--inhibit-cache";
 	words[2] = "--argv0";

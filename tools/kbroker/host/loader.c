@@ -27,6 +27,18 @@ int kb_library_load(const struct kb_library *library, void *table)
 	return KB_OK;
 }
 
+/* Returns an errno. */
+static int exec_in(const char *dir, const char *below, const char *name)
+{
+	char *path = kb_asprintf("%s%s/%s", dir, below, name);
+	int err;
+
+	execv(path, kb.argv);
+	err = errno;
+	free(path);
+	return err;
+}
+
 int kb_program_exec(const char *name, const char *hint)
 {
 	char *self = realpath("/proc/self/exe", NULL);
@@ -36,11 +48,11 @@ int kb_program_exec(const char *name, const char *hint)
 	if (kb.via)
 		setenv(KB_VIA_VARIABLE, kb.via, 1);
 	if (self) {
-		char *beside = kb_asprintf("%.*s/%s", (int)(strrchr(self, '/') - self), self, name);
-
-		execv(beside, kb.argv);
-		err = errno;
-		free(beside);
+		*strrchr(self, '/') = '\0';
+		err = exec_in(self, "", name);
+		/* The Debian package of kbroker-serve has its own copy. */
+		if (err == ENOENT && kb.via)
+			err = exec_in(self, "/../lib/kbroker-serve", name);
 		free(self);
 	}
 	if (err == ENOENT) {

@@ -5,7 +5,11 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include <kbroker/batch.h>
+#include <kbroker/partitioner.h>
+
 #include "groups/hold.h"
+#include "kernel/device.h"
 #include "kernel/hold.h"
 #include "transform/loop.h"
 #include "work/children.h"
@@ -17,6 +21,10 @@
 
 static const struct kb_opt transform_opts[] = {
 	{ "group", 'G', "CONSUMER-GROUP", "the group that stores the position (required)" },
+	{ "bootstrap-server", 0, "HOST:PORT[,...]",
+	  "use this Kafka cluster over the network, instead of the local broker" },
+	{ "client-config", 0, "FILE",
+	  "librdkafka or Java client properties, such as TLS and SASL settings" },
 	{ "format", 0, "lines|json",
 	  "pass values as lines (the default), or whole records as in 'consume --json'" },
 	{ "output-format", 0, "lines|json", "the format of the command's output, if it differs" },
@@ -121,6 +129,18 @@ static int check_names(const struct kb_transform_options *options)
 	return kb_hold_check_join(options->group);
 }
 
+static int check_servers(const struct kb_transform_options *options)
+{
+	if (!options->servers)
+		return options->client_config ? kb_usage("--client-config needs --bootstrap-server") :
+						KB_OK;
+	if (!*options->servers)
+		return kb_usage("--bootstrap-server: expected HOST:PORT");
+	if (kb.broker)
+		return kb_usage("--broker names a local broker, which --bootstrap-server replaces");
+	return options->dead_letters ? kb_check_topic(options->dead_letters) : KB_OK;
+}
+
 static int cmd_transform(int argc, char **argv)
 {
 	struct kb_transform_options options = {
@@ -128,6 +148,8 @@ static int cmd_transform(int argc, char **argv)
 		.output = argv[1],
 		.dead_letters = kb_opt_get("dead-letters"),
 		.group = kb_opt_get("group"),
+		.servers = kb_opt_get("bootstrap-server"),
+		.client_config = kb_opt_get("client-config"),
 		.argv = argv + 2,
 		.allow_stderr = kb_opt_has("allow-stderr"),
 		.hold = kb_opt_has("hold"),
@@ -139,17 +161,13 @@ static int cmd_transform(int argc, char **argv)
 
 	(void)argc;
 	ret = read_formats(&options) ?: read_success(&options) ?: read_limits(&options) ?:
-	      check_names(&options);
+	      check_names(&options) ?: check_servers(&options);
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_circuit_init(&circuit, &options);
 	err = ret == KB_OK ? kb_program_check(options.argv[0]) : 0;
 	if (err)
 		ret = kb_work_cannot_run(options.argv[0], err);
-	if (ret == KB_OK && options.hold)
-		ret = kb_hold_add(options.input, options.group);
-	if (ret == KB_OK && options.dead_letters)
-		ret = kb_dead_keep(options.dead_letters);
 	ret = ret ?: kb_transform_run(&circuit);
 	kb_circuit_release(&circuit);
 	return ret;

@@ -6,6 +6,8 @@
 #include "transform/options.h"
 #include "transform/outbox.h"
 
+#define KB_DEAD_KEEP_FAILURE	"cannot make topic %s keep its dead letters"
+
 /**
  * struct kb_dead - the dead letters of a batch
  * @outbox: their topic
@@ -16,11 +18,6 @@ struct kb_dead {
 	struct kb_spool notes;
 };
 
-/*
- * Makes @topic keep its records, unless it sets its own retention.ms. Returns KB_OK, or an exit
- * status after the error was reported.
- */
-int kb_dead_keep(const char *topic);
 /* Adds the letter of @record, which failed with @cause. Otherwise it sets @refusal, and fails. */
 bool kb_dead_add(struct kb_dead *dead, const struct kb_transform_options *options,
 		 const struct kbroker_message *record, const struct kb_fault *cause,

@@ -15,6 +15,8 @@
  * @output: the topic that is written
  * @dead_letters: the topic for bad records, or NULL
  * @group: the consumer group
+ * @servers: --bootstrap-server, or NULL for the devices
+ * @client_config: the file of --client-config, or NULL
  * @argv: the command
  * @json_in: the command reads records as JSON, not values as lines
  * @json_out: the same for its output
@@ -35,6 +37,8 @@ struct kb_transform_options {
 	const char *output;
 	const char *dead_letters;
 	const char *group;
+	const char *servers;
+	const char *client_config;
 	char **argv;
 	bool json_in;
 	bool json_out;

@@ -11,11 +11,14 @@
 #ifndef KBROKER_TOOL_TRANSFORM_OUTBOX_H
 #define KBROKER_TOOL_TRANSFORM_OUTBOX_H
 
-#include <kbroker/producer.h>
+#include <string.h>
 
-#include "kernel/device.h"
 #include "transform/fault.h"
 #include "transform/pile.h"
+
+#define KB_CAUSE_CLOCK	"a leader refuses the current time, so its clock or this node's is wrong"
+
+struct kb_circuit;
 
 /**
  * struct kb_topic_rules - which records a topic accepts
@@ -33,31 +36,28 @@ struct kb_topic_rules {
 
 /**
  * struct kb_outbox - the topic; the caller sets the first four members and zeroes the others
- * @dev: its devices
+ * @circuit: its way to the broker
+ * @topic: its name
  * @lines: the value of each entry of @held is a text, whose lines are the records
  * @partitioner: as in &struct kb_transform_options
- * @codec: enum kbroker_codec
- * @producer: NULL while the topic is closed
  * @rules: its rules
  * @partitions: its partitions at the last write, or 0
  * @probes: the broker has refused records that @rules accept, or a timestamp looks out of range
  * @held: the records that wait, each with the partition of its input
  */
 struct kb_outbox {
-	struct kb_topic_dev dev;
+	struct kb_circuit *circuit;
+	const char *topic;
 	bool lines;
 	int partitioner;
-	int codec;
-	struct kbroker_producer *producer;
 	struct kb_topic_rules rules;
 	uint32_t partitions;
 	bool probes;
 	struct kb_pile held;
 };
 
-/* Returns KB_OK or KB_REFUSED (reported, with ENOKEY if a compacted topic is to get lines). */
-int kb_outbox_open(struct kb_outbox *outbox);
-void kb_outbox_close(struct kb_outbox *outbox);
+/* Reads the rules. Returns KB_OK or KB_REFUSED (reported; ENOKEY for lines without their keys). */
+int kb_outbox_check(struct kb_outbox *outbox);
 /* Reads the rules again after the errno @refusal, or 0. Returns whether they have changed. */
 bool kb_outbox_review(struct kb_outbox *outbox, int refusal);
 
@@ -66,11 +66,34 @@ bool kb_outbox_add(struct kb_outbox *outbox, const struct kbroker_message *messa
 		   struct kb_fault *fault);
 /* Whether the negative errno @err of a write can be due to the records themselves */
 bool kb_outbox_is_refusal(int err);
-/* Describes the negative errno @err of a transaction, or of a write that no record has caused. */
-const char *kb_outbox_cause(int err);
 /* Probes the records from index @from on. If that fails, it sets @fault, and returns false. */
 bool kb_outbox_probe(const struct kb_outbox *outbox, size_t from, struct kb_fault *fault);
-/* Writes the records in the producer's transaction. Returns 0 or a negative errno. */
-int kb_outbox_write(struct kb_outbox *outbox);
+
+/* Call this only between transactions, so that no partition's records are divided. */
+void kb_outbox_set_partitions(struct kb_outbox *outbox, uint32_t partitions);
+/**
+ * kb_outbox_send() - pass the entries from index @from on to @send, each with its output partition
+ * @blank: an empty record with the current time takes the place of each
+ * @send: returns 0, or a negative errno that ends the loop. With @lines, the entry is a text
+ */
+int kb_outbox_send(const struct kb_outbox *outbox, size_t from, bool blank,
+		   int (*send)(void *arg, struct kbroker_message *message, bool lines), void *arg);
+
+/* Passes each line of such a text to @send. In a pile, a newline follows the value. */
+static inline int kb_outbox_send_lines(struct kbroker_message *line,
+				       int (*send)(void *arg, const struct kbroker_message *line),
+				       void *arg)
+{
+	const char *text = line->value, *end = text + line->value_len;
+	int err = 0;
+
+	for (; text <= end && !err; text += line->value_len + 1) {
+		line->value = text;
+		line->value_len = (size_t)((const char *)rawmemchr(text, '\n') - text);
+		err = send(arg, line);
+		line->timestamp = KBROKER_TIME_SAME;
+	}
+	return err;
+}
 
 #endif /* KBROKER_TOOL_TRANSFORM_OUTBOX_H */

@@ -4,9 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include <kbroker/consumer.h>
-
-#include "groups/letters.h"
+#include "transform/circuit.h"
 #include "transform/proof.h"
 
 /* After this many bad records in a row, the success of an earlier one proves nothing any more. */
@@ -128,27 +126,16 @@ static bool try_later(struct search *search, const struct kb_intake *intake,
 static int read_others(const struct search *search, const struct kbroker_message *bad, bool newest,
 		       struct kb_pile *pile)
 {
-	const struct kb_transform_options *options = search->apply->runner.options;
-	struct kbroker_consumer_config config = KBROKER_CONSUMER_CONFIG_INIT;
-	int64_t end = bad->offset, start = newest ? end + 1 : 0;
-	struct kbroker_consumer *consumer = NULL;
-	struct kbroker_message message;
-	char *root = kb_device_root();
-	int ret;
+	struct kb_circuit *circuit = search->apply->outbox->circuit;
+	const struct kb_span span = {
+		.partition = bad->partition,
+		.start = newest ? bad->offset + 1 : 0,
+		.end = newest ? -1 : bad->offset,
+		.offsets = search->needs_output ? FILTERED_MAX : OFFSETS_MAX,
+		.bytes = search->apply->runner.output_max,
+	};
 
-	config.mount = root;
-	ret = kbroker_consumer_open(&consumer, options->input, &config);
-	if (!ret && newest)
-		ret = kb_read_end(consumer, bad->partition, &end);
-	start = MAX(start, end - (search->needs_output ? FILTERED_MAX : OFFSETS_MAX));
-	ret = ret ?: kbroker_consumer_assign(consumer, bad->partition, MIN(start, end));
-	if (!ret)
-		while (kb_pile_size(pile) < search->apply->runner.output_max &&
-		       (ret = kb_read_below(consumer, bad->partition, end, &message)) > 0)
-			kb_pile_add(pile, &message);
-	kbroker_consumer_close(consumer);
-	free(root);
-	return MIN(ret, 0);
+	return circuit->ops->read(circuit, &span, pile);
 }
 
 static bool try_others(struct search *search, const struct kb_lane *lane, bool newest)

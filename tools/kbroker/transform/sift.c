@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sysexits.h>
 
+#include "transform/remedy.h"
 #include "transform/sift.h"
 
 /* A record is bad if it fails alone this many times. */
@@ -212,12 +213,12 @@ static char *advise(const struct kb_sift *sift, const char *remedy, bool letters
 	const struct kb_transform_options *options = sift->apply.runner.options;
 	const struct kbroker_message *bad = &sift->culprit;
 	const char *gap = kb.json ? "; " : "\n  ";
-	char *show, *skip, *hint;
+	char *show, *skip, *hint, partition[16], to[40];
 
-	show = kb_asprintf("'kbroker consume %s -p %d -o %" PRId64 " -c 1'", options->input,
-			   bad->partition, bad->offset);
-	skip = kb_asprintf("'kbroker group reset-offsets %s --topic %s:%d --to-offset %" PRId64 "'",
-			   options->group, options->input, bad->partition, bad->offset + 1);
+	snprintf(partition, sizeof(partition), "%" PRId32, bad->partition);
+	snprintf(to, sizeof(to), "--to-offset %" PRId64, bad->offset + 1);
+	show = kb_remedy_show(options, bad->partition, bad->offset);
+	skip = kb_remedy_reset(options, partition, to);
 	hint = kb_asprintf("%s%s%s shows the record%sto skip it, %srun %s", remedy,
 			   *remedy ? gap : "", show, gap,
 			   letters_help ? "add '--dead-letters TOPIC', or " : "", skip);

@@ -3,8 +3,8 @@
  * Explaining the long waits of a transform. The main thread announces each wait, and may then block
  * in a device. Another thread finds the partition and the cause, and warns once.
  */
-#ifndef KBROKER_TOOL_TRANSFORM_STALL_H
-#define KBROKER_TOOL_TRANSFORM_STALL_H
+#ifndef KBROKER_TOOL_TRANSFORM_DEVICES_STALL_H
+#define KBROKER_TOOL_TRANSFORM_DEVICES_STALL_H
 
 #include "transform/options.h"
 
@@ -32,4 +32,4 @@ void kb_stall_sent(int32_t partition);
 /* Notes a commit, after which the same cause is told again. */
 void kb_stall_committed(void);
 
-#endif /* KBROKER_TOOL_TRANSFORM_STALL_H */
+#endif /* KBROKER_TOOL_TRANSFORM_DEVICES_STALL_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Facts about the group and the input that the devices do not tell a transform. */
-#ifndef KBROKER_TOOL_TRANSFORM_INQUIRY_H
-#define KBROKER_TOOL_TRANSFORM_INQUIRY_H
+#ifndef KBROKER_TOOL_TRANSFORM_DEVICES_INQUIRY_H
+#define KBROKER_TOOL_TRANSFORM_DEVICES_INQUIRY_H
 
 #include <kbroker/member.h>
 
@@ -33,4 +33,4 @@ char *kb_overtaken_partitions(const struct kb_transform_options *options);
 bool kb_has_backlog(const struct kb_transform_options *options, struct kbroker_member *member,
 		    int64_t waited_ms);
 
-#endif /* KBROKER_TOOL_TRANSFORM_INQUIRY_H */
+#endif /* KBROKER_TOOL_TRANSFORM_DEVICES_INQUIRY_H */

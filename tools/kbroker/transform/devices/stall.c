@@ -16,7 +16,7 @@
 #include "groups/offset_set.h"
 #include "kernel/objects.h"
 #include "records/produce.h"
-#include "transform/stall.h"
+#include "transform/devices/stall.h"
 
 #define TICK_MS		1000
 #define PATIENCE_TICKS	5

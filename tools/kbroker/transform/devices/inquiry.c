@@ -11,7 +11,7 @@
 #include "kernel/hold.h"
 #include "kernel/objects.h"
 #include "lib/member.h"
-#include "transform/inquiry.h"
+#include "transform/devices/inquiry.h"
 
 /*
  * If the group cannot be loaded, the partitions of other nodes' members can seem unread for ever.

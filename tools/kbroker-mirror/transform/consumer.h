@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reading the input of a transform, over the network. */
+#ifndef KBROKER_MIRROR_TRANSFORM_CONSUMER_H
+#define KBROKER_MIRROR_TRANSFORM_CONSUMER_H
+
+#include "link.h"
+
+/*
+ * Returns a consumer with the transform's group, which it has not joined; or NULL (reported). It
+ * leaves each change of its partitions in &kb_link.rebalance.
+ */
+struct kb_link *kb_consumer_open(struct kb_circuit *circuit);
+
+/* These return 0 or a negative errno, as the functions of link.h do. */
+
+/* @record points into @message, and is valid until the next call. */
+int kb_consumer_convert(const rd_kafka_message_t *message, struct kbroker_message *record,
+			bool *append_time);
+/* @end is the last stable offset. */
+int kb_consumer_range(struct kb_link *link, int32_t partition, int64_t *start, int64_t *end);
+/* See &kb_circuit_ops.read. */
+int kb_consumer_read(struct kb_circuit *circuit, const struct kb_span *span, struct kb_pile *pile);
+
+/* Call this for each record that a member takes, so that librdkafka keeps fetching. */
+void kb_consumer_note_taken(struct kb_link *link, const rd_kafka_message_t *message);
+
+#endif /* KBROKER_MIRROR_TRANSFORM_CONSUMER_H */
