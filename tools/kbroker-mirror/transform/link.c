@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A client of a transform; see link.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "link.h"
 
@@ -127,6 +129,15 @@ static void on_error(rd_kafka_t *, int code, const char *reason, void *arg)
 }
 
 /* ---- clients ---- */
+
+/*
+ * This replaces the C library's function. librdkafka's threads create pipes at any time, which the
+ * command would inherit.
+ */
+int pipe(int fds[2])
+{
+	return pipe2(fds, O_CLOEXEC);
+}
 
 rd_kafka_conf_t *kb_link_conf(const struct kb_circuit *circuit, const char *const *defaults)
 {

@@ -73,7 +73,7 @@ static int init(struct kb_circuit *circuit)
 /* exit() would free OpenSSL's state under a client that is still being closed. */
 static void exit_now(int status, void *)
 {
-	kb_client_exit(status);
+	_exit(status);
 }
 
 static int start(struct kb_circuit *)
