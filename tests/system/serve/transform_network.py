@@ -180,7 +180,7 @@ def logins():
     write(directory("users") / "alice", "hunter2")
     with Broker("--data", "logins", *PROMPT, "--sasl", "--sasl-mechanism", "plain", "--users",
                 "users", "-t", "in:1", "-t", "out:1", "--config",
-                "allow.everyone.if.no.acl.found=false") as broker:
+                "authorizer.class.name=StandardAuthorizer") as broker:
         broker.sh("kbroker topic alter out --config max.message.bytes=1000; "
                   "printf '1\\n%02000d\\n3\\n' 2 | kbroker produce in")
         ends("a refused login is named", attempt("wrong"), 1, "cannot log in.*SASL")
