@@ -16,7 +16,7 @@
 /* These are a part of the limits of librdkafka's queue. */
 #define WAKE_RECORDS		40000
 #define WAKE_BYTES		(16 << 20)
-#define READ_STEP_MS		100
+#define WAKE_MS			100
 
 /* The batch that is being collected commits with the old partitions, so the change has to wait. */
 static void on_rebalance(rd_kafka_t *client, rd_kafka_resp_err_t change,
@@ -66,6 +66,55 @@ struct kb_link *kb_consumer_open(struct kb_circuit *circuit)
 	return kb_link_open(circuit, RD_KAFKA_CONSUMER, conf);
 }
 
+/* Older versions sleep for a second after their queue was full, unless a request wakes them. */
+static void keep_fetching(struct kb_link *link, const rd_kafka_message_t *message)
+{
+	static size_t records, bytes;
+	int64_t start, end;
+
+	bytes += message->len;
+	if (++records < WAKE_RECORDS && bytes < WAKE_BYTES)
+		return;
+	records = 0;
+	bytes = 0;
+	if (rd_kafka_version() < BACKOFF_VERSION)
+		rd_kafka_query_watermark_offsets(link->client, link->circuit->options->input,
+						 message->partition, &start, &end, WAKE_MS);
+}
+
+rd_kafka_message_t *kb_consumer_poll(struct kb_link *link, int wait_ms)
+{
+	rd_kafka_message_t *message = NULL;
+
+	while (!message) {
+		if (link->next == link->count) {
+			link->queue = link->queue ?: rd_kafka_queue_get_consumer(link->client);
+			/* With a timeout, the call would wait for all that it is asked for. */
+			link->count = rd_kafka_consume_batch_queue(link->queue, wait_ms,
+								   link->messages,
+								   wait_ms ? 1 : KB_LINK_MESSAGES);
+			link->count = MAX(link->count, 0);
+			link->next = 0;
+			if (!link->count)
+				return NULL;
+		}
+		message = link->messages[link->next++];
+	}
+	if (!message->err)
+		keep_fetching(link, message);
+	return message;
+}
+
+void kb_consumer_drop(struct kb_link *link, int32_t partition)
+{
+	for (ssize_t i = link->next; i < link->count; i++) {
+		if (!link->messages[i] || link->messages[i]->partition != partition)
+			continue;
+		rd_kafka_message_destroy(link->messages[i]);
+		link->messages[i] = NULL;
+	}
+}
+
 int kb_consumer_convert(const rd_kafka_message_t *message, struct kbroker_message *record,
 			bool *append_time)
 {
@@ -101,26 +150,10 @@ int kb_consumer_range(struct kb_link *link, int32_t partition, int64_t *start, i
 	return code ? kb_link_fail_code(link, code, NULL) : 0;
 }
 
-/* Older versions sleep for a second after their queue was full, unless a request wakes them. */
-void kb_consumer_note_taken(struct kb_link *link, const rd_kafka_message_t *message)
-{
-	static size_t records, bytes;
-	int64_t start, end;
-
-	bytes += message->len;
-	if (++records < WAKE_RECORDS && bytes < WAKE_BYTES)
-		return;
-	records = 0;
-	bytes = 0;
-	if (rd_kafka_version() < BACKOFF_VERSION)
-		rd_kafka_query_watermark_offsets(link->client, link->circuit->options->input,
-						 message->partition, &start, &end, READ_STEP_MS);
-}
-
 /* Returns 1 after a record, 0 at @end, or a negative errno. */
 static int add_below(struct kb_link *link, int64_t end, struct kb_pile *pile)
 {
-	rd_kafka_message_t *message = rd_kafka_consumer_poll(link->client, KB_LINK_ASK_MS);
+	rd_kafka_message_t *message = kb_consumer_poll(link, KB_LINK_ASK_MS);
 	struct kbroker_message record;
 	bool append_time;
 	int ret;

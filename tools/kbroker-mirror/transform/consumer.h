@@ -11,6 +11,11 @@
  */
 struct kb_link *kb_consumer_open(struct kb_circuit *circuit);
 
+/* Returns the next message, which the caller destroys, or NULL. */
+rd_kafka_message_t *kb_consumer_poll(struct kb_link *link, int wait_ms);
+/* Drops what was fetched from @partition. Call this whenever its position is set. */
+void kb_consumer_drop(struct kb_link *link, int32_t partition);
+
 /* These return 0 or a negative errno, as the functions of link.h do. */
 
 /* @record points into @message, and is valid until the next call. */
@@ -20,8 +25,5 @@ int kb_consumer_convert(const rd_kafka_message_t *message, struct kbroker_messag
 int kb_consumer_range(struct kb_link *link, int32_t partition, int64_t *start, int64_t *end);
 /* See &kb_circuit_ops.read. */
 int kb_consumer_read(struct kb_circuit *circuit, const struct kb_span *span, struct kb_pile *pile);
-
-/* Call this for each record that a member takes, so that librdkafka keeps fetching. */
-void kb_consumer_note_taken(struct kb_link *link, const rd_kafka_message_t *message);
 
 #endif /* KBROKER_MIRROR_TRANSFORM_CONSUMER_H */

@@ -166,6 +166,11 @@ static void *destroy(void *arg)
 {
 	struct kb_link *link = arg;
 
+	for (; link->next < link->count; link->next++)
+		if (link->messages[link->next])
+			rd_kafka_message_destroy(link->messages[link->next]);
+	if (link->queue)
+		rd_kafka_queue_destroy(link->queue);
 	if (rd_kafka_type(link->client) == RD_KAFKA_PRODUCER) {
 		/* This fails at once if no transaction is open. */
 		rd_kafka_error_destroy(rd_kafka_abort_transaction(link->client, KB_LINK_ASK_MS));

@@ -8,6 +8,7 @@
 
 /* The timeout of a request that is not part of a transaction */
 #define KB_LINK_ASK_MS	10000
+#define KB_LINK_MESSAGES	256
 
 /**
  * struct kb_link - a client; it is the opaque pointer of its callbacks
@@ -21,6 +22,10 @@
  * @refuser: the outbox of that record
  * @rebalance: a consumer's change of partitions that is not applied yet, or 0
  * @partitions: the partitions of that change
+ * @queue: a consumer's queue, or NULL
+ * @messages: the last messages from it; an entry is NULL if it was dropped
+ * @next: the index of the next one
+ * @count: their number
  */
 struct kb_link {
 	struct kb_circuit *circuit;
@@ -33,6 +38,10 @@ struct kb_link {
 	struct kb_outbox *refuser;
 	rd_kafka_resp_err_t rebalance;
 	rd_kafka_topic_partition_list_t *partitions;
+	rd_kafka_queue_t *queue;
+	rd_kafka_message_t *messages[KB_LINK_MESSAGES];
+	ssize_t next;
+	ssize_t count;
 };
 
 /* Returns the user's settings over @defaults, as kb_client_conf() does; or NULL (reported). */

@@ -137,6 +137,7 @@ static int take_partitions(struct kb_member *member, rd_kafka_topic_partition_li
 		*place_of(member, at->partition) = (struct kb_place){
 			.is_own = true, .position = at->offset, .committed = at->offset
 		};
+		kb_consumer_drop(member->consumer, at->partition);
 		if (at->offset < 0) {
 			at->offset = RD_KAFKA_OFFSET_BEGINNING;
 			fresh++;
@@ -206,6 +207,7 @@ int kb_member_commit(struct kb_member *member, const struct kb_intake *intake)
 			continue;
 		place->position = kb_pile_get(&lane->records, lane->done).offset;
 		place->at_end = false;
+		kb_consumer_drop(consumer, lane->partition);
 		rd_kafka_topic_partition_list_add(unfinished, options_of(member)->input,
 						  lane->partition)->offset = place->position;
 	}
@@ -373,7 +375,6 @@ static int take_message(struct kb_member *member, struct kb_intake *intake,
 	kb_intake_add(intake, &record);
 	place->at_end = false;
 	place->position = message->offset + 1;
-	kb_consumer_note_taken(member->consumer, message);
 	return 1;
 }
 
@@ -389,10 +390,11 @@ int kb_member_take(struct kb_member *member, struct kb_intake *intake, int64_t u
 		ret = consumer->rebalance ? rebalance(member) : 0;
 		if (ret)
 			break;
-		message = rd_kafka_consumer_poll(consumer->client, wait_ms);
+		message = kb_consumer_poll(consumer, wait_ms);
 		if (message) {
 			ret = take_message(member, intake, message);
 			rd_kafka_message_destroy(message);
+			wait_ms = 0;
 			continue;
 		}
 		rd_kafka_poll(consumer->client, 0);

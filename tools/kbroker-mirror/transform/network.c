@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The operations of transform/circuit.h for --bootstrap-server. */
 #include <errno.h>
+#include <malloc.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -20,6 +21,7 @@
 #define TICK_MS		250
 /* The partitions of an output are counted again after this time. */
 #define COUNT_MS	10000
+#define KEPT_BYTES	(64 << 20)
 
 /**
  * struct network - the state of the circuit
@@ -65,6 +67,9 @@ static int init(struct kb_circuit *circuit)
 	circuit->state = kb_alloc(sizeof(struct network));
 	/* This is no mirror, and kbroker-serve's tar file runs it under the name of its loader. */
 	prctl(PR_SET_NAME, "kbroker");
+	/* librdkafka allocates each record, and the next batch needs that memory again. */
+	mallopt(M_TRIM_THRESHOLD, KEPT_BYTES);
+	mallopt(M_MMAP_THRESHOLD, KEPT_BYTES / 2);
 	if (circuit->options->hold && strchr(circuit->options->group, ','))
 		return kb_usage("--hold needs a group without a comma in its name");
 	return KB_OK;

@@ -14,17 +14,22 @@
 #define INIT_MS		30000
 #define BATCH_BYTES	1000000
 #define FULL_QUEUE_MS	10
+#define LINES_AT_ONCE	256
 
 /**
  * struct sender - the write of one outbox
  * @link: the producer
  * @outbox: the outbox
  * @topic: its topic
+ * @lines: lines of one partition that librdkafka gets together, which is faster
+ * @count: their number
  */
 struct sender {
 	struct kb_link *link;
 	struct kb_outbox *outbox;
 	rd_kafka_topic_t *topic;
+	rd_kafka_message_t lines[LINES_AT_ONCE];
+	int count;
 };
 
 /* After the first failure, librdkafka drops the other records of the transaction. */
@@ -47,7 +52,7 @@ int kb_producer_open(struct kb_link **link, struct kb_circuit *circuit, int32_t 
 	const char *const defaults[] = {
 		"transaction.timeout.ms", "10000", "batch.size", batch_size,
 		"batch.num.messages", "100000", "queue.buffering.max.messages", "1000000",
-		"retry.backoff.ms", "20", "socket.nagle.disable", "true",
+		"linger.ms", "500", "retry.backoff.ms", "20", "socket.nagle.disable", "true",
 		"reconnect.backoff.max.ms", "1000", NULL
 	};
 	rd_kafka_conf_t *conf;
@@ -95,12 +100,22 @@ static rd_kafka_headers_t *convert_headers(const struct kbroker_message *message
 	return headers;
 }
 
-static int send_record(void *arg, const struct kbroker_message *message)
+static int note_refusal(struct sender *sender, rd_kafka_resp_err_t code)
+{
+	/* In these two states, the call that ends the transaction has the real error. */
+	if (code != RD_KAFKA_RESP_ERR__STATE && code != RD_KAFKA_RESP_ERR__FATAL &&
+	    !sender->link->undelivered) {
+		sender->link->undelivered = code;
+		sender->link->refuser = sender->outbox;
+	}
+	return -ECANCELED;
+}
+
+static int send_record(struct sender *sender, const struct kbroker_message *message)
 {
 	rd_kafka_headers_t *headers = message->headers_count ? convert_headers(message) : NULL;
 	/* For librdkafka, 0 is the current time. */
 	int64_t time = message->timestamp < -1 ? 0 : message->timestamp;
-	struct sender *sender = arg;
 	rd_kafka_t *client = sender->link->client;
 	rd_kafka_resp_err_t code;
 
@@ -118,20 +133,51 @@ static int send_record(void *arg, const struct kbroker_message *message)
 	}
 	if (code && headers)
 		rd_kafka_headers_destroy(headers);
-	/* In these two states, the call that ends the transaction has the real error. */
-	if (code == RD_KAFKA_RESP_ERR__STATE || code == RD_KAFKA_RESP_ERR__FATAL)
-		return -ECANCELED;
-	if (code && !sender->link->undelivered) {
-		sender->link->undelivered = code;
-		sender->link->refuser = sender->outbox;
+	return code ? note_refusal(sender, code) : 0;
+}
+
+/* Once its queue is full, librdkafka refuses all further lines of a call, so the order holds. */
+static int send_gathered(struct sender *sender)
+{
+	rd_kafka_message_t *next = sender->lines, *end = next + sender->count;
+
+	sender->count = 0;
+	while (next < end) {
+		int left = (int)(end - next);
+		int taken = rd_kafka_produce_batch(sender->topic, next->partition,
+						   RD_KAFKA_MSG_F_COPY, next, left);
+
+		if (taken == left)
+			break;
+		for (; !next->err; next++)
+			taken--;
+		if (next->err != RD_KAFKA_RESP_ERR__QUEUE_FULL || taken)
+			return note_refusal(sender, next->err);
+		rd_kafka_poll(sender->link->client, FULL_QUEUE_MS);
+		for (rd_kafka_message_t *line = next; line < end; line++)
+			line->err = RD_KAFKA_RESP_ERR_NO_ERROR;
 	}
-	return code ? -ECANCELED : 0;
+	return 0;
+}
+
+static int gather_line(void *arg, const struct kbroker_message *line)
+{
+	struct sender *sender = arg;
+
+	sender->lines[sender->count++] = (rd_kafka_message_t){
+		.partition = line->partition,
+		.payload = (void *)line->value,
+		.len = line->value_len,
+		._private = sender->outbox,
+	};
+	return sender->count == LINES_AT_ONCE ? send_gathered(sender) : 0;
 }
 
 static int send_entry(void *sender, struct kbroker_message *message, bool lines)
 {
-	return lines ? kb_outbox_send_lines(message, send_record, sender) :
-		       send_record(sender, message);
+	if (!lines)
+		return send_record(sender, message);
+	return kb_outbox_send_lines(message, gather_line, sender) ?: send_gathered(sender);
 }
 
 /* Returns whether librdkafka has taken all records. */
