@@ -171,7 +171,8 @@ $(BUILD)/kbroker-tokend: $(TOKEND_OBJ) $(NETLINK_OBJ)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs $(TOKEND_NEEDS)) -lpthread
 
-$(BUILD)/kbroker-mirror: $(MIRROR_OBJ) $(filter-out %/mirror/exec.o %/transform/exec.o,$(TOOL_OBJ)) \
+$(BUILD)/kbroker-mirror: $(MIRROR_OBJ) \
+		$(filter-out %/mirror/exec.o %/transform/exec.o,$(TOOL_OBJ)) \
 		$(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) $(shell $(PKG_CONFIG) --libs rdkafka gnutls)

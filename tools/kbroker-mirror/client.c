@@ -355,7 +355,8 @@ static int apply_file(rd_kafka_conf_t *conf, const char *path)
 	}
 	if (!ret && set.ignored && !remarked)
 		kb_remark("%s: a %s does not use %s", path,
-			  kb.object->cmds == kb_cmds_transform ? "transform" : "mirror", set.ignored);
+			  kb.object->cmds == kb_cmds_transform ? "transform" : "mirror",
+			  set.ignored);
 	remarked = true;
 	free(set.ignored);
 	kb_properties_free(&set.props);

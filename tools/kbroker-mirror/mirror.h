@@ -27,7 +27,7 @@ int kb_forward_run(const struct kb_mirror *mirror);
  * Return: the settings, or NULL (reported).
  */
 rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *const *defaults);
-/** kb_client_conf_for() - the same for any client; @id is its client.id, and @path the file or NULL */
+/** kb_client_conf_for() - the same for the client.id @id, with the file @path or NULL */
 rd_kafka_conf_t *kb_client_conf_for(const char *id, const char *servers, const char *path,
 				    const char *const *defaults);
 /** kb_client_set() - set a property that the program itself chooses; aborts if librdkafka refuses it */

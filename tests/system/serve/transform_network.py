@@ -187,7 +187,8 @@ def logins():
         for missing, acl in (
                 ("Read on topic in", "read topic:in"), ("Write on topic out", "describe topic:out"),
                 ("Read on group in", "read group:in"),
-                ("Write on the transactional ids", "write 'transactional-id:kbroker-transform-in-*'"),
+                ("Write on the transactional ids",
+                 "write 'transactional-id:kbroker-transform-in-*'"),
                 ("Write on topic out", "write topic:out")):
             ends(f"so is a missing ACL: {acl}", attempt(), 1, f"no ACL allows {missing}")
             broker.sh(f"kbroker acl add alice {acl}")
@@ -210,4 +211,5 @@ def kills():
     equal("SIGTERM ends a transform whose broker is gone", copy.end(signal.SIGTERM)[0], 0)
 
 
-run(*(part for part in (single, logins, kills) if part.__name__ in sys.argv[1:] or not sys.argv[1:]))
+PARTS = {part.__name__: part for part in (single, logins, kills)}
+run(*(PARTS[name] for name in sys.argv[1:] or PARTS))

@@ -45,7 +45,8 @@ struct kb_link *kb_consumer_open(struct kb_circuit *circuit)
 		"topic.metadata.refresh.interval.ms", "10000",
 		rd_kafka_version() >= BACKOFF_VERSION ? "fetch.queue.backoff.ms" : NULL, "5", NULL
 	};
-	int64_t interval_ms = MAX(RUNS_PER_POLL * circuit->options->timeout_ms, POLL_INTERVAL_MS_MIN);
+	int64_t interval_ms = MAX(RUNS_PER_POLL * circuit->options->timeout_ms,
+				  POLL_INTERVAL_MS_MIN);
 	rd_kafka_conf_t *conf = kb_link_conf(circuit, defaults);
 	char interval[24];
 

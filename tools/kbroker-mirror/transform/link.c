@@ -46,7 +46,8 @@ static int deny(struct kb_link *link, rd_kafka_resp_err_t code)
 		return kb_link_fail(EACCES, "no ACL allows Write on %s kbroker-transform-%s-",
 				    "the transactional ids with the prefix", options->group);
 	if (link->refuser)
-		return kb_link_fail(EACCES, "no ACL allows Write on topic %s", link->refuser->topic);
+		return kb_link_fail(EACCES, "no ACL allows Write on topic %s",
+				    link->refuser->topic);
 	if (rd_kafka_type(link->client) == RD_KAFKA_CONSUMER)
 		return kb_link_fail(EACCES, "no ACL allows Read on topic %s", options->input);
 	return kb_link_fail(EACCES, "no ACL allows Write on topic %s%s%s", options->output,
@@ -88,7 +89,8 @@ int kb_link_fail_code(struct kb_link *link, rd_kafka_resp_err_t code, const char
 				    "it has timed out, or another instance has taken over");
 	case RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID:
 	case RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION:
-		return kb_link_fail(ECANCELED, "the group has taken this instance's partitions away");
+		return kb_link_fail(ECANCELED,
+				    "the group has taken this instance's partitions away");
 	case RD_KAFKA_RESP_ERR__TRANSPORT:
 	case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
 	case RD_KAFKA_RESP_ERR__TIMED_OUT:
@@ -116,7 +118,8 @@ int kb_link_check(struct kb_link *link, rd_kafka_error_t *error)
 
 static void on_error(rd_kafka_t *, int code, const char *reason, void *arg)
 {
-	bool is_refusal = code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL;
+	bool is_refusal = code == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
+			  code == RD_KAFKA_RESP_ERR__SSL;
 	struct kb_link *link = arg;
 
 	if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {

@@ -89,7 +89,9 @@ static int choose_producer(struct kb_member *member, const rd_kafka_topic_partit
 		return 0;
 	close_producer(member);
 	member->lowest = lowest;
-	return list->cnt ? kb_producer_open(&member->producer, member->consumer->circuit, lowest) : 0;
+	if (!list->cnt)
+		return 0;
+	return kb_producer_open(&member->producer, member->consumer->circuit, lowest);
 }
 
 /* Returns 1, 0 while a transaction has an offset for one of the partitions, or a negative errno. */
@@ -313,8 +315,10 @@ static int find_loss(struct kb_member *member)
 		err = kb_consumer_range(member->consumer, i, &start, &end);
 		if (!err && place->committed > end && !member->lost) {
 			member->consumer->circuit->is_final = true;
-			return kb_link_fail(ERANGE, "the offset of group %s is beyond the end of %s/%d",
-					    options_of(member)->group, options_of(member)->input, i);
+			return kb_link_fail(ERANGE,
+					    "the offset of group %s is beyond the end of %s/%d",
+					    options_of(member)->group,
+					    options_of(member)->input, i);
 		}
 		if (err || place->committed >= start)
 			continue;
@@ -339,8 +343,10 @@ static int take_error(struct kb_member *member, const struct kb_intake *intake,
 		return find_loss(member);
 	case RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL:
 		circuit->is_final = !member->has_joined;
-		return kb_link_fail(EBUSY, "group %s is in use by %s, by other consumers or as a queue",
-				    circuit->options->group, "a transform without --bootstrap-server");
+		return kb_link_fail(EBUSY,
+				    "group %s is in use by %s, by other consumers or as a queue",
+				    circuit->options->group,
+				    "a transform without --bootstrap-server");
 	case RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT:
 		circuit->is_final = true;
 		return kb_link_fail(EINVAL, "the broker refuses the session's timeout; %s",

@@ -218,8 +218,10 @@ static int commit(struct kb_circuit *circuit, const struct kb_intake *intake)
 
 static int probe(const struct kb_outbox *outbox, size_t from, bool blank)
 {
+	struct kb_link *producer = member_of(outbox->circuit)->producer;
+
 	set_waiting(true);
-	return end_wait(kb_producer_probe(member_of(outbox->circuit)->producer, outbox, from, blank));
+	return end_wait(kb_producer_probe(producer, outbox, from, blank));
 }
 
 static int read_span(struct kb_circuit *circuit, const struct kb_span *span, struct kb_pile *pile)

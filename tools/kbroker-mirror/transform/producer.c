@@ -72,7 +72,8 @@ int kb_producer_open(struct kb_link **link, struct kb_circuit *circuit, int32_t 
 		kb_client_set(conf, "message.max.bytes", most);
 		kb_client_set(conf, "delivery.report.only.error", "true");
 		if (options->codec != KBROKER_CODEC_NONE)
-			kb_client_set(conf, "compression.codec", kbroker_codec_name(options->codec));
+			kb_client_set(conf, "compression.codec",
+				      kbroker_codec_name(options->codec));
 		rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 		*link = kb_link_open(circuit, RD_KAFKA_PRODUCER, conf);
 	}
@@ -82,7 +83,8 @@ int kb_producer_open(struct kb_link **link, struct kb_circuit *circuit, int32_t 
 	}
 	(*link)->topics[0] = rd_kafka_topic_new((*link)->client, options->output, NULL);
 	if (options->dead_letters)
-		(*link)->topics[1] = rd_kafka_topic_new((*link)->client, options->dead_letters, NULL);
+		(*link)->topics[1] = rd_kafka_topic_new((*link)->client, options->dead_letters,
+							NULL);
 	return kb_link_check(*link, rd_kafka_init_transactions((*link)->client, INIT_MS));
 }
 
@@ -124,7 +126,8 @@ static int send_record(struct sender *sender, const struct kbroker_message *mess
 					 RD_KAFKA_V_PARTITION(message->partition),
 					 RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
 					 RD_KAFKA_V_KEY(message->key, message->key_len),
-					 RD_KAFKA_V_VALUE((void *)message->value, message->value_len),
+					 RD_KAFKA_V_VALUE((void *)message->value,
+							  message->value_len),
 					 RD_KAFKA_V_TIMESTAMP(time), RD_KAFKA_V_HEADERS(headers),
 					 RD_KAFKA_V_OPAQUE(sender->outbox), RD_KAFKA_V_END);
 		if (code != RD_KAFKA_RESP_ERR__QUEUE_FULL)
@@ -225,8 +228,9 @@ int kb_producer_commit(struct kb_link *link, const rd_kafka_topic_partition_list
 		return err;
 	/* The offsets are sent while the records are still on their way. */
 	if (!link->undelivered)
-		err = kb_link_check(link, rd_kafka_send_offsets_to_transaction(link->client, offsets,
-									       membership, -1));
+		err = kb_link_check(link,
+				    rd_kafka_send_offsets_to_transaction(link->client, offsets,
+									 membership, -1));
 	if (!err && !sent)
 		err = kb_link_fail(ECANCELED, "the transaction was aborted");
 	err = err ?: kb_link_check(link, rd_kafka_commit_transaction(link->client, -1));

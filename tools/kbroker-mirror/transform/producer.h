@@ -6,8 +6,8 @@
  *
  * The transactional id names the lowest partition that the instance reads. So no two live
  * instances have the same one, a group leaves only a few behind, and the successor of a killed
- * instance usually aborts its transaction at once. Safety does not depend on that: the group refuses
- * the offsets of a former member.
+ * instance usually aborts its transaction at once. Safety does not depend on that: the group
+ * refuses the offsets of a former member.
  */
 #ifndef KBROKER_MIRROR_TRANSFORM_PRODUCER_H
 #define KBROKER_MIRROR_TRANSFORM_PRODUCER_H

@@ -55,7 +55,8 @@ int kb_topics_count(struct kb_link *link, const char *name)
 		return kb_link_fail(link->is_refused ? EACCES : ECOMM, "cannot %s %s: %s",
 				    link->is_refused ? "log in to" : "reach", servers,
 				    link->trouble ?: "no broker answers");
-	code = metadata->topic_cnt ? metadata->topics->err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+	code = metadata->topic_cnt ? metadata->topics->err :
+				     RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
 	if (!code)
 		count = metadata->topics->partition_cnt;
 	rd_kafka_metadata_destroy(metadata);
@@ -132,7 +133,8 @@ static int describe(struct kb_link *link, const char *topic, struct kb_config_li
 /* librdkafka before 2.2 can only replace all of a topic's configs, so this sends all it has set. */
 static int alter(struct kb_link *link, const char *topic, const struct kb_config_list *configs)
 {
-	rd_kafka_ConfigResource_t *own = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic);
+	rd_kafka_ConfigResource_t *own = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC,
+								     topic);
 	const rd_kafka_ConfigResource_t **results = NULL;
 	rd_kafka_event_t *event;
 	size_t count = 0;
@@ -175,11 +177,11 @@ int kb_topics_load_rules(struct kb_link *link, const char *topic, struct kb_topi
 {
 	struct kb_config_list configs;
 	int err = describe(link, topic, &configs);
+	int64_t bytes = kb_configs_number(&configs, "max.message.bytes", INT64_MAX);
 
 	if (!err || err == -EACCES)
 		*rules = (struct kb_topic_rules){
-			.bytes_max = MIN(kb_configs_number(&configs, "max.message.bytes", INT64_MAX),
-					 KBR_BATCH_BYTES_MAX),
+			.bytes_max = MIN(bytes, KBR_BATCH_BYTES_MAX),
 			.before_ms = time_limit(&configs, "message.timestamp.before.max.ms"),
 			.after_ms = time_limit(&configs, "message.timestamp.after.max.ms"),
 			.needs_key = kb_configs_policy_has(&configs, "compact"),
@@ -187,7 +189,8 @@ int kb_topics_load_rules(struct kb_link *link, const char *topic, struct kb_topi
 	kb_config_list_free(&configs);
 	if (!err || err == -EACCES)
 		return KB_OK;
-	return kb_fail(err, NULL, "cannot read the configs of topic %s: %s", topic, kb_link_cause());
+	return kb_fail(err, NULL, "cannot read the configs of topic %s: %s", topic,
+		       kb_link_cause());
 }
 
 static bool inherits_limit(const struct kb_config_list *configs, const char *name)
@@ -252,7 +255,8 @@ int kb_topics_hold(struct kb_link *link)
 		ret = kb_link_fail(EINVAL, "the cluster does not keep " KB_CONFIG_HOLD_GROUPS);
 	if (ret)
 		return kb_fail(ret, ret == -EINVAL ? "only kbroker has holds; omit --hold" : NULL,
-			       HOLD_FAILURE ": %s", options->input, options->group, kb_link_cause());
+			       HOLD_FAILURE ": %s", options->input, options->group,
+			       kb_link_cause());
 	if (rounds)
 		kb_remark("added group %s to %s of topic %s", options->group, KB_CONFIG_HOLD_GROUPS,
 			  options->input);

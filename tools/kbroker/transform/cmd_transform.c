@@ -131,9 +131,10 @@ static int check_names(const struct kb_transform_options *options)
 
 static int check_servers(const struct kb_transform_options *options)
 {
+	if (!options->servers && options->client_config)
+		return kb_usage("--client-config needs --bootstrap-server");
 	if (!options->servers)
-		return options->client_config ? kb_usage("--client-config needs --bootstrap-server") :
-						KB_OK;
+		return KB_OK;
 	if (!*options->servers)
 		return kb_usage("--bootstrap-server: expected HOST:PORT");
 	if (kb.broker)

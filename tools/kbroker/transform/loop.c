@@ -80,7 +80,7 @@ static void retry(struct transform *t, const char *what, const char *cause)
 	t->pause_ms = MIN(MAX(2 * t->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
 }
 
-/* The same after an operation has returned @err. @outbox is the one that it has written, or NULL. */
+/* The same after an operation has returned @err. It has written @outbox, which may be NULL. */
 static void retry_after(struct transform *t, const char *what, const struct kb_outbox *outbox,
 			int err)
 {
@@ -168,7 +168,8 @@ static void commit_failed(struct transform *t, int err)
 	if (cause)
 		retry(t, what, cause);
 	else
-		retry_after(t, what ?: "cannot commit a batch", refuser ?: &t->circuit->output, err);
+		retry_after(t, what ?: "cannot commit a batch", refuser ?: &t->circuit->output,
+			    err);
 	free(what);
 }
 

@@ -142,9 +142,10 @@ static int open_member(struct kb_circuit *circuit)
 			return KB_REFUSED;
 		/* This replaces the first error, whose hint does not suit a transform. */
 		kb_errors_mute(true);
-		return kb_fail(EBUSY, "stop them first; the group forgets a killed one within seconds",
-			       "group %s is in use by %s, or by other Kafka clients", options->group,
-			       "a transform with --bootstrap-server");
+		return kb_fail(EBUSY,
+			       "stop them first; the group forgets a killed one within seconds",
+			       "group %s is in use by %s, or by other Kafka clients",
+			       options->group, "a transform with --bootstrap-server");
 	}
 	root = kb_device_root();
 	config.mount = root;

@@ -88,7 +88,8 @@ static int lift_limits(struct kb_nl *nl, const char *topic)
 	if (limits.size)
 		put_unlimited(msg, "retention.bytes");
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
-	hint = kb_asprintf("have root run 'kbroker topic alter %s --config retention.ms=-1'", topic);
+	hint = kb_asprintf("have root run 'kbroker topic alter %s --config retention.ms=-1'",
+			   topic);
 	err = kb_op_result(nl, err, op, err == -EPERM ? hint : NULL, FAILURE, topic);
 	free(hint);
 	return err;
