@@ -5,7 +5,11 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include <kbroker/batch.h>
+#include <kbroker/partitioner.h>
+
 #include "groups/hold.h"
+#include "kernel/device.h"
 #include "kernel/hold.h"
 #include "transform/agent.h"
 #include "transform/cmd_transform.h"
@@ -18,6 +22,10 @@
 
 static const struct kb_opt transform_opts[] = {
 	{ "group", 'G', "CONSUMER-GROUP", "the group that stores the position (required)" },
+	{ "bootstrap-server", 0, "HOST:PORT[,...]",
+	  "use this Kafka cluster over the network, instead of the local broker" },
+	{ "client-config", 0, "FILE",
+	  "librdkafka or Java client properties, such as TLS and SASL settings" },
 	{ "format", 0, "lines|json",
 	  "pass values as lines (the default), or whole records as in 'consume --json'" },
 	{ "output-format", 0, "lines|json", "the format of the command's output, if it differs" },
@@ -122,6 +130,19 @@ static int check_names(const struct kb_transform_options *options)
 	return kb_hold_check_join(options->group);
 }
 
+static int check_servers(const struct kb_transform_options *options)
+{
+	if (!options->servers && options->client_config)
+		return kb_usage("--client-config needs --bootstrap-server");
+	if (!options->servers)
+		return KB_OK;
+	if (!*options->servers)
+		return kb_usage("--bootstrap-server: expected HOST:PORT");
+	if (kb.broker)
+		return kb_usage("--broker names a local broker, which --bootstrap-server replaces");
+	return options->dead_letters ? kb_check_topic(options->dead_letters) : KB_OK;
+}
+
 static int read_options(struct kb_transform_options *options, char **argv)
 {
 	*options = (struct kb_transform_options){
@@ -129,6 +150,8 @@ static int read_options(struct kb_transform_options *options, char **argv)
 		.output = argv[1],
 		.dead_letters = kb_opt_get("dead-letters"),
 		.group = kb_opt_get("group"),
+		.servers = kb_opt_get("bootstrap-server"),
+		.client_config = kb_opt_get("client-config"),
 		.argv = argv + 2,
 		.allow_stderr = kb_opt_has("allow-stderr"),
 		.hold = kb_opt_has("hold"),
@@ -136,7 +159,7 @@ static int read_options(struct kb_transform_options *options, char **argv)
 		.timeout_ms = 30000,
 	};
 	return read_formats(options) ?: read_success(options) ?: read_limits(options) ?:
-	       check_names(options);
+	       check_names(options) ?: check_servers(options);
 }
 
 int kb_transform_on_host(const struct kb_guest *guest, char **argv)
@@ -157,10 +180,6 @@ static int cmd_transform(int argc, char **argv)
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_circuit_init(&circuit, &options) ?: kb_program_check(options.argv[0]);
-	if (ret == KB_OK && options.hold)
-		ret = kb_hold_add(options.input, options.group);
-	if (ret == KB_OK && options.dead_letters)
-		ret = kb_dead_keep(options.dead_letters);
 	ret = ret ?: kb_transform_run(&circuit);
 	kb_circuit_release(&circuit);
 	return ret;
