@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """kbroker-serve work and transform: the command runs on the host, as the caller."""
 import contextlib
+import http.server
 import json
 import os
 import re
@@ -9,6 +10,7 @@ import socket
 import sqlite3
 import struct
 import textwrap
+import threading
 from pathlib import Path
 
 from serve_lib import (AS_USER, HOME, PATIENCE, TOP, UID, Broker, call, directory, ends, proc_file,
@@ -237,16 +239,41 @@ def mock_broker():
                 f"the host refuses {name}", status)
 
 
-def manual():
-    """The recipe of serve/run.rst, as it stands there."""
-    section = (TOP / "Documentation/serve/run.rst").read_text().split("\nRun workers and")[1]
+def recipe(page, words):
+    """Returns the broker's options and the other commands of the block after these words."""
+    section = (TOP / "Documentation" / page).read_text().split(f"\n{words}")[1]
     start, *commands = textwrap.dedent(re.search(r"::\n\n((?:  .*\n)+)", section)[1]).splitlines()
+    return start.rstrip("& ").split()[1:], "\n".join(commands)
+
+
+def manual():
+    start, script = recipe("serve/run.rst", "Run workers and")
     write(directory("recipe") / "job.py", "import sys\nopen('done', 'a').write(sys.stdin.read())\n")
-    with Broker(*start.rstrip("& ").split()[1:], cwd="recipe"):
-        script = "\n".join(commands).replace(" work ", " work --count 1 ")
+    with Broker(*start, cwd="recipe"):
         ends("the manual's worker runs",
-             call("-ec", script, program=(*AS_USER, "bash"), cwd="recipe"), 0, "")
+             call("-ec", script.replace(" work ", " work --count 1 "),
+                  program=(*AS_USER, "bash"), cwd="recipe"), 0, "")
         equal("and has done its job", Path(HOME, "recipe/done").read_text().strip(), "hello")
 
 
-run(main, ends_of_broker, mock_broker, manual)
+def application():
+    """The first commands of use/application.rst"""
+    class Warehouse(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            orders.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+            self.send_response(503 if len(orders) == 1 else 200)
+            self.end_headers()
+
+    start, script = recipe("use/application.rst", "Try it with")
+    write(directory("shop") / "ship.py", (TOP / "Documentation/examples/orders/ship.py").read_text())
+    orders = []
+    with Broker(*start), http.server.HTTPServer(("127.0.0.1", 8001), Warehouse) as warehouse:
+        threading.Thread(target=warehouse.serve_forever).start()
+        result = call("-ec", script.replace(" work ", " work --count 2 "),
+                      program=(*AS_USER, "bash"), cwd="shop")
+        warehouse.shutdown()
+    say(not result[0] and orders == [{"id": "1", "item": "tea"}] * 2,
+        "the example's order reaches the warehouse at the second attempt", orders, *result)
+
+
+run(main, ends_of_broker, mock_broker, manual, application)
