@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env python3.15
 # SPDX-License-Identifier: GPL-2.0-only
 """Passes the order on standard input on to the warehouse."""
 import os
