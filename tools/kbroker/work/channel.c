@@ -124,27 +124,14 @@ static size_t receive(void *bytes, size_t len, int flags)
 {
 	ssize_t n = TEMP_FAILURE_RETRY(recv(channel.fd, bytes, len, flags));
 
-	if (!n || (n < 0 && errno != EAGAIN))
+	if (n <= 0)
 		note_end();
 	return MAX(n, 0);
-}
-
-static void refill(int flags)
-{
-	channel.in_at = 0;
-	channel.in_len = receive(channel.in, sizeof(channel.in), flags);
 }
 
 bool kb_channel_has_buffered(void)
 {
 	return channel.in_at < channel.in_len || channel.has_ended;
-}
-
-bool kb_channel_has_input(void)
-{
-	if (!kb_channel_has_buffered())
-		refill(MSG_DONTWAIT);
-	return kb_channel_has_buffered();
 }
 
 bool kb_channel_read(void *bytes, size_t len)
@@ -159,10 +146,12 @@ bool kb_channel_read(void *bytes, size_t len)
 			continue;
 		}
 		kb_channel_flush();
-		if (len - done >= sizeof(channel.in))
+		if (len - done >= sizeof(channel.in)) {
 			done += receive((char *)bytes + done, len - done, MSG_WAITALL);
-		else
-			refill(0);
+		} else {
+			channel.in_at = 0;
+			channel.in_len = receive(channel.in, sizeof(channel.in), 0);
+		}
 	}
 	return !channel.has_ended;
 }

@@ -77,8 +77,6 @@ void kb_channel_flush(void);
 
 /* Whether bytes have been received already, for which poll() would wait in vain */
 bool kb_channel_has_buffered(void);
-/* Whether the start of a message or the connection's end has arrived; this does not wait */
-bool kb_channel_has_input(void);
 /* These two flush and wait. On the host, they return false at the connection's end. */
 bool kb_channel_get(struct kb_channel_head *head);
 bool kb_channel_read(void *bytes, size_t len);

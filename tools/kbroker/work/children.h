@@ -51,6 +51,7 @@ struct kb_child {
  * @slots: entries of @pids and @list
  * @worker: this process
  * @ended: a descriptor that is readable when a command may have ended
+ * @is_readable: the last wait has found @ended readable
  * @has_news: a command may have ended, although @ended is not readable
  * @output: the commands' standard output if it is a pipe that has a reader, or -1
  * @lacks_reader: that reader has gone
@@ -62,6 +63,7 @@ struct kb_children {
 	int slots;
 	pid_t worker;
 	int ended;
+	bool is_readable;
 	bool has_news;
 	int output;
 	bool lacks_reader;

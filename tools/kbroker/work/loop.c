@@ -396,6 +396,7 @@ static void wait_event(struct work *w, int64_t until)
 	for (i = 0; i < w->queues->count; i++)
 		if (fds[QUEUES + i].revents & (POLLHUP | POLLERR))
 			kb_work_queues_lose(w->queues, i);
+	w->children.is_readable = fds[CHILDREN].revents;
 	if (fds[OUTPUT].revents) {
 		w->children.output = -1;
 		w->children.lacks_reader = true;

@@ -85,8 +85,10 @@ static int reap(struct kb_children *children)
 			return slot;
 		}
 		children->has_news = false;
-		if (!kb_channel_has_input() || !kb_channel_get(&head))
+		if (!kb_channel_has_buffered() && !children->is_readable)
 			return -1;
+		children->is_readable = false;
+		kb_channel_get(&head);
 		take_event(children, &head);
 	}
 }
