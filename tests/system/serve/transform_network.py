@@ -117,6 +117,27 @@ def losses(_):
     say("missing" not in admin.list_topics(timeout=PATIENCE).topics, "and is not created")
 
 
+def changed_input(broker):
+    create("reborn", "reborn-out", "growing", "grown")
+    produce("reborn", ["old"])
+    wait = write("wait", "")
+    copy = start("reborn", "reborn-out", "--batch-records", 1, "--idle", "1s", "--", "sh", "-c",
+                 "cat; : >begun; until sleep 0.6 && [ ! -e wait ]; do :; done")
+    wait_for(wait.with_name("begun").exists, PATIENCE)
+    broker.sh("kbroker topic delete reborn; kbroker topic create reborn --partitions 1; "
+              "seq 2 | kbroker produce reborn")
+    wait.unlink()
+    equal("an input that is created again during a batch is read from its start",
+          (copy.end()[0], read("reborn-out")), (0, [[b"1", b"2"]]))
+    copy = start("growing", "grown", "--idle", "3s", "cat")
+    copy.says("oldest record")
+    broker.sh("kbroker topic alter growing --partitions 2; echo new >/dev/kbroker/growing/1")
+    equal("--idle waits for a new partition", (copy.end()[0], read("grown")), (0, [[b"new"]]))
+    ends("settings from a pipe are refused",
+         transform("growing", "grown", "--client-config", "/dev/stdin", "cat", given=""), 2,
+         "not a regular file")
+
+
 def aborted_input(_):
     create("doubtful", "certain")
     producer = Producer(CLIENT | {"transactional.id": "test"})
@@ -163,7 +184,8 @@ def moves(broker):
 
 
 def single():
-    parts = (moves, lines, records, bad_records, refused_records, losses, aborted_input)
+    parts = (moves, lines, records, bad_records, refused_records, losses, aborted_input,
+             changed_input)
     with Broker("--data", "single", *PROMPT) as broker, ThreadPoolExecutor(4) as pool:
         for done in [pool.submit(part, broker) for part in parts]:
             done.result()
@@ -174,7 +196,8 @@ def single():
 def logins():
     def attempt(password="hunter2"):
         login = write("login", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
-                      f"sasl.username=alice\nsasl.password={password}\n")
+                      f"sasl.username=alice\nsasl.password={password}\n"
+                      "delivery.timeout.ms=120000\n")
         return transform("in", "out", "--client-config", login, "cat")
 
     write(directory("users") / "alice", "hunter2")
@@ -196,6 +219,9 @@ def logins():
              "stopped at record in/0/1")
         equal("and the output before it is committed",
               broker.sh("kbroker consume out -o beginning --exit"), "1\n")
+        broker.sh("kbroker group reset-offsets in --topic in --to-offset 3; "
+                  "printf '%0600d\\n' 1 2 3 | kbroker produce in")
+        ends("and records that fit only alone get smaller batches", attempt(), 0, "")
 
 
 def kills():

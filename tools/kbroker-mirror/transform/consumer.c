@@ -151,6 +151,19 @@ int kb_consumer_range(struct kb_link *link, int32_t partition, int64_t *start, i
 	return code ? kb_link_fail_code(link, code, NULL) : 0;
 }
 
+int kb_consumer_ends(struct kb_link *link, rd_kafka_topic_partition_list_t *list)
+{
+	rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
+
+	for (int i = 0; i < list->cnt; i++)
+		list->elems[i].offset = RD_KAFKA_OFFSET_END;
+	if (list->cnt)
+		code = rd_kafka_offsets_for_times(link->client, list, KB_LINK_ASK_MS);
+	for (int i = 0; !code && i < list->cnt; i++)
+		code = list->elems[i].err;
+	return code ? kb_link_fail_code(link, code, NULL) : 0;
+}
+
 /* Returns 1 after a record, 0 at @end, or a negative errno. */
 static int add_below(struct kb_link *link, int64_t end, struct kb_pile *pile)
 {

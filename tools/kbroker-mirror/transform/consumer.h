@@ -23,6 +23,8 @@ int kb_consumer_convert(const rd_kafka_message_t *message, struct kbroker_messag
 			bool *append_time);
 /* @end is the last stable offset. */
 int kb_consumer_range(struct kb_link *link, int32_t partition, int64_t *start, int64_t *end);
+/* Sets each offset in @list to the last stable one, with one request for each leader. */
+int kb_consumer_ends(struct kb_link *link, rd_kafka_topic_partition_list_t *list);
 /* See &kb_circuit_ops.read. */
 int kb_consumer_read(struct kb_circuit *circuit, const struct kb_span *span, struct kb_pile *pile);
 

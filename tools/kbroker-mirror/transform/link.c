@@ -145,9 +145,15 @@ int pipe(int fds[2])
 rd_kafka_conf_t *kb_link_conf(const struct kb_circuit *circuit, const char *const *defaults)
 {
 	const struct kb_transform_options *options = circuit->options;
+	rd_kafka_conf_t *conf = kb_client_conf_for("kbroker-transform", options->servers,
+						   options->client_config, defaults);
+	size_t size;
 
-	return kb_client_conf_for("kbroker-transform", options->servers, options->client_config,
-				  defaults);
+	/* The tar file has Debian's OpenSSL, which looks for CAs where other systems have none. */
+	if (conf && access("/usr/lib/ssl", F_OK) && !getenv("SSL_CERT_FILE") &&
+	    !getenv("SSL_CERT_DIR") && rd_kafka_conf_get(conf, "ssl.ca.location", NULL, &size))
+		rd_kafka_conf_set(conf, "ssl.ca.location", "probe", NULL, 0);
+	return conf;
 }
 
 struct kb_link *kb_link_open(struct kb_circuit *circuit, rd_kafka_type_t type,

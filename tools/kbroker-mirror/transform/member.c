@@ -15,12 +15,17 @@
 #include "member.h"
 #include "producer.h"
 #include "topics.h"
+#include "transform/remedy.h"
 
 /* A signal or a failed connection is noticed after this time. */
 #define POLL_MS		100
 #define OFFSETS_MS	2000
 /* An idle member checks its partitions this often. It explains a wait that lasts for two looks. */
 #define LOOK_MS		5000
+/* After this time, a new partition or that of a dead member has come to a living one. */
+#define OWNERLESS_MS	15000
+/* A batch checks that its input is still the same topic, if that was not done for this long. */
+#define CHECK_MS	500
 
 static const struct kb_transform_options *options_of(const struct kb_member *member)
 {
@@ -61,7 +66,9 @@ int kb_member_join(struct kb_member *member, int32_t partitions)
 	rd_kafka_resp_err_t code;
 
 	place_of(member, partitions - 1);
+	member->topic_id = kb_topics_id(member->consumer, options_of(member)->input);
 	member->active_at = kb_mono_ms();
+	member->checked_at = member->active_at;
 	rd_kafka_topic_partition_list_add(topics, options_of(member)->input, RD_KAFKA_PARTITION_UA);
 	code = rd_kafka_subscribe(member->consumer->client, topics);
 	rd_kafka_topic_partition_list_destroy(topics);
@@ -175,6 +182,20 @@ static int rebalance(struct kb_member *member)
 
 /* ---- commits ---- */
 
+/* The positions would skip records of another topic with the same name. */
+static int check_topic(struct kb_member *member)
+{
+	const char *input = options_of(member)->input;
+	uint64_t id;
+
+	if (!member->topic_id || kb_mono_ms() - member->checked_at < CHECK_MS)
+		return 0;
+	id = kb_topics_id(member->consumer, input);
+	member->checked_at = kb_mono_ms();
+	return id && id != member->topic_id ?
+	       kb_link_fail(ECANCELED, "topic %s was deleted and created again", input) : 0;
+}
+
 /* The positions include the markers of transactions, whose deletion is then no loss of records. */
 static int commit_positions(struct kb_member *member)
 {
@@ -213,7 +234,7 @@ int kb_member_commit(struct kb_member *member, const struct kb_intake *intake)
 		rd_kafka_topic_partition_list_add(unfinished, options_of(member)->input,
 						  lane->partition)->offset = place->position;
 	}
-	err = commit_positions(member);
+	err = check_topic(member) ?: commit_positions(member);
 	kb_dead_finish(&consumer->circuit->dead, !err);
 	if (!err && unfinished->cnt && !consumer->rebalance) {
 		err = kb_link_check(consumer, rd_kafka_seek_partitions(consumer->client, unfinished,
@@ -230,13 +251,37 @@ int kb_member_commit(struct kb_member *member, const struct kb_intake *intake)
 
 /* ---- waits ---- */
 
-/* Returns 0 if nothing is left to read, or a negative errno. Otherwise it is 1, and sets @why. */
-static int find_backlog(struct kb_member *member, char **why)
+static rd_kafka_topic_partition_list_t *list_partitions(const struct kb_member *member, bool own)
 {
-	const char *input = options_of(member)->input, *cause = NULL;
-	int64_t start, stable, end;
-	int32_t i;
-	int err;
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
+
+	for (int32_t i = 0; i < member->count; i++)
+		if (member->places[i].is_own == own)
+			rd_kafka_topic_partition_list_add(list, options_of(member)->input, i);
+	return list;
+}
+
+/* Returns why the member has not read all of @partition, or NULL. */
+static const char *find_block(const struct kb_member *member, int32_t partition, int64_t stable)
+{
+	const struct kb_place *place = &member->places[partition];
+	int64_t start, end;
+
+	if (!place->at_end || place->position < stable)
+		return "has no leader, or records that its leader does not deliver";
+	rd_kafka_get_watermark_offsets(member->consumer->client, options_of(member)->input,
+				       partition, &start, &end);
+	return place->position < end ? "has records behind an open transaction" : NULL;
+}
+
+/*
+ * Returns 0 if nothing is left to read, or a negative errno. Otherwise it is 1, and sets @why.
+ * Unless it @asks the leaders, it goes by the last fetches.
+ */
+static int find_backlog(struct kb_member *member, bool asks, char **why)
+{
+	rd_kafka_topic_partition_list_t *ends;
+	int err = 0;
 
 	*why = NULL;
 	if (!member->membership || member->consumer->rebalance) {
@@ -246,35 +291,52 @@ static int find_backlog(struct kb_member *member, char **why)
 				   "it waits for another member, or has no coordinator");
 		return 1;
 	}
-	for (i = 0; i < member->count; i++) {
-		const struct kb_place *place = &member->places[i];
+	ends = list_partitions(member, true);
+	if (asks)
+		err = kb_consumer_ends(member->consumer, ends);
+	for (int i = 0; !err && !*why && i < ends->cnt; i++) {
+		const rd_kafka_topic_partition_t *end = &ends->elems[i];
+		const char *cause = find_block(member, end->partition, end->offset);
 
-		if (!place->is_own)
-			continue;
-		stable = INT64_MAX;
-		err = place->at_end ? kb_consumer_range(member->consumer, i, &start, &stable) : 0;
-		if (err)
-			return err;
-		rd_kafka_get_watermark_offsets(member->consumer->client, input, i, &start, &end);
-		if (place->position < stable)
-			cause = "has no leader, or records that its leader does not deliver";
-		else if (place->position < end)
-			cause = "has records behind an open transaction";
 		if (cause)
-			break;
+			*why = kb_asprintf("waiting for topic %s: partition %d %s", end->topic,
+					   end->partition, cause);
 	}
-	if (cause)
-		*why = kb_asprintf("waiting for topic %s: partition %d %s", input, i, cause);
-	return !!cause;
+	rd_kafka_topic_partition_list_destroy(ends);
+	return err ?: !!*why;
 }
 
-int kb_member_is_idle(struct kb_member *member)
+/* Returns whether the group is behind in another partition, or a negative errno. */
+static int others_are_behind(struct kb_member *member)
+{
+	int ret = kb_topics_count(member->consumer, options_of(member)->input);
+	rd_kafka_topic_partition_list_t *offsets, *ends;
+	bool is_behind;
+
+	if (ret < 0)
+		return ret;
+	place_of(member, ret - 1);
+	offsets = list_partitions(member, false);
+	ends = list_partitions(member, false);
+	ret = kb_consumer_ends(member->consumer, ends) ?: fetch_offsets(member->consumer, offsets);
+	is_behind = !ret;
+	for (int i = 0; ret > 0 && i < offsets->cnt; i++)
+		is_behind |= MAX(offsets->elems[i].offset, 0) < ends->elems[i].offset;
+	rd_kafka_topic_partition_list_destroy(offsets);
+	rd_kafka_topic_partition_list_destroy(ends);
+	return ret < 0 ? ret : is_behind;
+}
+
+int kb_member_is_idle(struct kb_member *member, int64_t waited_ms)
 {
 	char *why;
-	int ret = find_backlog(member, &why);
+	int ret = find_backlog(member, true, &why) ?: check_topic(member) ?:
+		  commit_positions(member);
 
 	free(why);
-	return ret ? MIN(ret, 0) : commit_positions(member) ?: 1;
+	if (!ret && waited_ms < OWNERLESS_MS)
+		ret = others_are_behind(member);
+	return ret ? MIN(ret, 0) : 1;
 }
 
 /* Returns 0 or a negative errno. */
@@ -284,7 +346,8 @@ static int look(struct kb_member *member)
 	int ret = kb_topics_count(member->consumer, options_of(member)->input);
 
 	if (ret > 0)
-		ret = commit_positions(member) ?: find_backlog(member, &why);
+		ret = check_topic(member) ?: commit_positions(member) ?:
+		      find_backlog(member, false, &why);
 	if (why && ++member->looks < 2) {
 		free(why);
 	} else {
@@ -300,11 +363,26 @@ static int look(struct kb_member *member)
 
 /* ---- records ---- */
 
+static int refuse_offset(struct kb_member *member, int32_t partition)
+{
+	const struct kb_transform_options *options = options_of(member);
+	char *number = kb_asprintf("%d", partition);
+	char *reset = kb_remedy_reset(options, number, "--to-earliest");
+	int err = kb_link_fail(ERANGE, "the offset of group %s is beyond the end of %s/%d; %s %s",
+			       options->group, options->input, partition,
+			       "if the topic was created again, run", reset);
+
+	member->consumer->circuit->is_final = true;
+	free(reset);
+	free(number);
+	return err;
+}
+
 /* The position in a partition is outside of its log. Returns a negative errno. */
 static int find_loss(struct kb_member *member)
 {
 	int64_t start, end;
-	int err = commit_positions(member);
+	int err = check_topic(member) ?: commit_positions(member);
 
 	for (int32_t i = 0; !err && i < member->count; i++) {
 		const struct kb_place *place = &member->places[i];
@@ -313,13 +391,8 @@ static int find_loss(struct kb_member *member)
 		if (!place->is_own || place->committed < 0)
 			continue;
 		err = kb_consumer_range(member->consumer, i, &start, &end);
-		if (!err && place->committed > end && !member->lost) {
-			member->consumer->circuit->is_final = true;
-			return kb_link_fail(ERANGE,
-					    "the offset of group %s is beyond the end of %s/%d",
-					    options_of(member)->group,
-					    options_of(member)->input, i);
-		}
+		if (!err && place->committed > end && !member->lost)
+			return refuse_offset(member, i);
 		if (err || place->committed >= start)
 			continue;
 		member->lost = kb_asprintf("%s%s%d", before ?: "", before ? "," : "", i);
@@ -411,6 +484,8 @@ int kb_member_take(struct kb_member *member, struct kb_intake *intake, int64_t u
 		if (wait_ms <= 0)
 			break;
 	}
+	if (!ret && kb_interrupted() && !intake->records && !consumer->rebalance)
+		ret = check_topic(member) ?: commit_positions(member);
 	member->failure = MIN(ret, 0);
 	return ret;
 }

@@ -27,6 +27,8 @@ struct kb_place {
  * @membership: the generation in which it got its partitions; NULL during a rebalance
  * @places: one for each partition of the input
  * @count: their number
+ * @topic_id: a hash of the input's id, or 0 if that is not known
+ * @checked_at: when that was last compared
  * @active_at: when it last had a batch or a look
  * @looks: the looks since the last batch
  * @told: the last reason of a wait that the user was told, or NULL
@@ -41,6 +43,8 @@ struct kb_member {
 	rd_kafka_consumer_group_metadata_t *membership;
 	struct kb_place *places;
 	int32_t count;
+	uint64_t topic_id;
+	int64_t checked_at;
 	int64_t active_at;
 	unsigned int looks;
 	char *told;
@@ -55,7 +59,7 @@ struct kb_member {
 int kb_member_join(struct kb_member *member, int32_t partitions);
 /* See &struct kb_circuit_ops for these three. */
 int kb_member_take(struct kb_member *member, struct kb_intake *intake, int64_t until);
-int kb_member_is_idle(struct kb_member *member);
+int kb_member_is_idle(struct kb_member *member, int64_t waited_ms);
 int kb_member_commit(struct kb_member *member, const struct kb_intake *intake);
 /* Closes both clients. */
 void kb_member_leave(struct kb_member *member);

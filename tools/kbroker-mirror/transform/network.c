@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "consumer.h"
@@ -64,12 +65,19 @@ static struct kb_member *member_of(const struct kb_circuit *circuit)
 
 static int init(struct kb_circuit *circuit)
 {
+	struct stat st;
+
 	circuit->state = kb_alloc(sizeof(struct network));
 	/* This is no mirror, and kbroker-serve's tar file runs it under the name of its loader. */
 	prctl(PR_SET_NAME, "kbroker");
 	/* librdkafka allocates each record, and the next batch needs that memory again. */
 	mallopt(M_TRIM_THRESHOLD, KEPT_BYTES);
 	mallopt(M_MMAP_THRESHOLD, KEPT_BYTES / 2);
+	/* Each client reads it again, and a pipe would then be empty. */
+	if (circuit->options->client_config && !stat(circuit->options->client_config, &st) &&
+	    !S_ISREG(st.st_mode))
+		return kb_usage("--client-config: %s is not a regular file",
+				circuit->options->client_config);
 	if (circuit->options->hold && strchr(circuit->options->group, ','))
 		return kb_usage("--hold needs a group without a comma in its name");
 	return KB_OK;
@@ -193,10 +201,10 @@ static int take(struct kb_circuit *circuit, struct kb_intake *intake, int64_t un
 	return end_wait(kb_member_take(member_of(circuit), intake, until));
 }
 
-static int is_idle(struct kb_circuit *circuit, int64_t)
+static int is_idle(struct kb_circuit *circuit, int64_t waited_ms)
 {
 	set_waiting(true);
-	return end_wait(kb_member_is_idle(member_of(circuit)));
+	return end_wait(kb_member_is_idle(member_of(circuit), waited_ms));
 }
 
 /* The transaction begins only with the commit. The producer asks, so that it knows the answer. */

@@ -13,6 +13,8 @@
 /* The first transaction of a cluster waits for the topic __transaction_state. */
 #define INIT_MS		30000
 #define BATCH_BYTES	1000000
+#define BATCH_BYTES_MIN	128
+#define SOCKET_MS_MAX	300000
 #define FULL_QUEUE_MS	10
 #define LINES_AT_ONCE	256
 
@@ -32,6 +34,9 @@ struct sender {
 	int count;
 };
 
+/* This shrinks if a topic whose limit is not known refuses batches of records that it accepts. */
+static size_t batch_bytes_max = BATCH_BYTES;
+
 /* After the first failure, librdkafka drops the other records of the transaction. */
 static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *arg)
 {
@@ -44,10 +49,21 @@ static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *a
 	link->refuser = message->_private;
 }
 
+/* librdkafka refuses timeouts beyond that of the transaction, and Java's defaults are such. */
+static void fit_timeouts(rd_kafka_conf_t *conf)
+{
+	char ms[24];
+
+	rd_kafka_conf_get(conf, "transaction.timeout.ms", ms, &(size_t){ sizeof(ms) });
+	kb_client_set(conf, "message.timeout.ms", ms);
+	snprintf(ms, sizeof(ms), "%d", MIN(atoi(ms) - 100, SOCKET_MS_MAX));
+	kb_client_set(conf, "socket.timeout.ms", ms);
+}
+
 int kb_producer_open(struct kb_link **link, struct kb_circuit *circuit, int32_t lowest_partition)
 {
 	const struct kb_transform_options *options = circuit->options;
-	size_t batch_bytes = MIN(circuit->output.rules.bytes_max, BATCH_BYTES);
+	size_t batch_bytes = MIN(circuit->output.rules.bytes_max, batch_bytes_max);
 	char batch_size[24], most[24], *id;
 	const char *const defaults[] = {
 		"transaction.timeout.ms", "10000", "batch.size", batch_size,
@@ -63,10 +79,11 @@ int kb_producer_open(struct kb_link **link, struct kb_circuit *circuit, int32_t 
 	*link = NULL;
 	conf = kb_link_conf(circuit, defaults);
 	if (conf) {
-		id = kb_asprintf("kbroker-transform-%s-%s-%d", options->group, options->input,
+		id = kb_asprintf("kbroker-transform-%s-/%s/%d", options->group, options->input,
 				 lowest_partition);
 		kb_client_set(conf, "transactional.id", id);
 		free(id);
+		fit_timeouts(conf);
 		/* The outbox has checked the size of each record. */
 		snprintf(most, sizeof(most), "%d", 2 * KBR_BATCH_BYTES_MAX);
 		kb_client_set(conf, "message.max.bytes", most);
@@ -238,7 +255,10 @@ int kb_producer_commit(struct kb_link *link, const rd_kafka_topic_partition_list
 		return 0;
 	err = blame_record(link, err);
 	circuit->refuser = link->refuser;
-	return err;
+	if (err != -EMSGSIZE || !circuit->output.probes || batch_bytes_max <= BATCH_BYTES_MIN)
+		return err;
+	batch_bytes_max /= 8;
+	return kb_link_fail(ECOMM, "its max.message.bytes needs smaller batches");
 }
 
 int kb_producer_probe(struct kb_link *link, const struct kb_outbox *outbox, size_t from,

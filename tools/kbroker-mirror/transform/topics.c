@@ -8,6 +8,7 @@
 #include "kbroker-mirror/configs.h"
 #include "base/limits.h"
 #include "kernel/hold.h"
+#include "kbroker-mirror/topic_ids.h"
 #include "topics.h"
 #include "transform/remedy.h"
 
@@ -71,6 +72,24 @@ int kb_topics_count(struct kb_link *link, const char *name)
 				    name);
 	return count ?: kb_link_fail(EAGAIN, "topic %s is not ready: %s", name,
 				     rd_kafka_err2str(code));
+}
+
+uint64_t kb_topics_id(struct kb_link *link, const char *name)
+{
+	rd_kafka_topic_t *topic = rd_kafka_topic_new(link->client, name, NULL);
+	json_t *ids = json_pack("{si}", name, 0);
+	const struct rd_kafka_metadata *metadata;
+	uint64_t id;
+
+	if (topic && kb_client_is_plain(link->client) && !ask_metadata(link, topic, &metadata)) {
+		kb_topic_ids_ask(link->client, metadata, ids);
+		rd_kafka_metadata_destroy(metadata);
+	}
+	id = json_integer_value(json_object_get(ids, name));
+	json_decref(ids);
+	if (topic)
+		rd_kafka_topic_destroy(topic);
+	return id;
 }
 
 /* ---- configs ---- */

@@ -7,6 +7,8 @@
 
 /* Returns the number of partitions of @topic, or a negative errno as the functions of link.h do. */
 int kb_topics_count(struct kb_link *link, const char *topic);
+/* Returns a hash of the id of @topic, or 0 if that is not known, as with TLS or a login. */
+uint64_t kb_topics_id(struct kb_link *link, const char *topic);
 /* Whether "kbroker restore" is known not to have finished @topic */
 bool kb_topics_is_restoring(struct kb_link *link, const char *topic);
 

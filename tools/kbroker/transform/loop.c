@@ -150,7 +150,9 @@ static bool can_trace(struct transform *t, struct kb_outbox *refuser, int err)
 static void commit_failed(struct transform *t, int err)
 {
 	struct kb_outbox *refuser = t->circuit->refuser;
-	const char *cause = NULL;
+	/* A review of the rules can replace the explanation. */
+	char *explained = t->circuit->ops->explain(t->circuit, refuser ?: &t->circuit->output, err);
+	const char *cause = explained;
 	char *what;
 
 	/* Only output in JSON has timestamps of its own. The others are refused for a clock. */
@@ -162,15 +164,13 @@ static void commit_failed(struct transform *t, int err)
 	} else if (refuser &&
 		   (err == -EROFS || (kb_outbox_is_refusal(err) && !can_trace(t, refuser, err)))) {
 		finish(t, kb_fail_errno(-err, "cannot produce to topic %s", refuser->topic));
+		free(explained);
 		return;
 	}
 	t->sift.limit = kb_pace_failed(&t->pace, t->intake.records);
 	what = refuser ? kb_asprintf("cannot produce to topic %s", refuser->topic) : NULL;
-	if (cause)
-		retry(t, what, cause);
-	else
-		retry_after(t, what ?: "cannot commit a batch", refuser ?: &t->circuit->output,
-			    err);
+	retry(t, what ?: "cannot commit a batch", cause);
+	free(explained);
 	free(what);
 }
 
