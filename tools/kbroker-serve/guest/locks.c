@@ -25,22 +25,29 @@
 #define ARCH	AUDIT_ARCH_X86_64
 #endif
 
-#define LOW_HALF		(__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? 4 : 0)
+#define LOW_HALF		(ARCH & __AUDIT_ARCH_LE ? 0 : 4)
 #define LOAD(field, offset) \
 	BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field) + (offset))
 #define RETURN(action)		BPF_STMT(BPF_RET | BPF_K, action)
-#define ASK_IF(value) \
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1), RETURN(SECCOMP_RET_USER_NOTIF)
-#define ALLOW_UNLESS(value) \
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0), RETURN(SECCOMP_RET_ALLOW)
+/* The next rule runs only in this case. */
+#define IF_IS(value)		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1)
+#define IF_IS_NOT(value)	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0)
 
 static int load_filter(void)
 {
 	static struct sock_filter rules[] = {
-		LOAD(arch, 0), ALLOW_UNLESS(ARCH),
-		LOAD(nr, 0), ASK_IF(SYS_flock), ALLOW_UNLESS(SYS_fcntl),
-		LOAD(args[1], LOW_HALF), ASK_IF(F_GETLK), ASK_IF(F_SETLK), ASK_IF(F_SETLKW),
-		ASK_IF(F_OFD_GETLK), ASK_IF(F_OFD_SETLK), ASK_IF(F_OFD_SETLKW),
+		LOAD(arch, 0),
+		IF_IS_NOT(ARCH), RETURN(SECCOMP_RET_ALLOW),
+		LOAD(nr, 0),
+		IF_IS(SYS_flock), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS_NOT(SYS_fcntl), RETURN(SECCOMP_RET_ALLOW),
+		LOAD(args[1], LOW_HALF),
+		IF_IS(F_GETLK), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS(F_SETLK), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS(F_SETLKW), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS(F_OFD_GETLK), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS(F_OFD_SETLK), RETURN(SECCOMP_RET_USER_NOTIF),
+		IF_IS(F_OFD_SETLKW), RETURN(SECCOMP_RET_USER_NOTIF),
 		RETURN(SECCOMP_RET_ALLOW),
 	};
 

@@ -58,7 +58,7 @@ static void copy_file(const struct ks_frame *file)
 static void remount(const char *path, unsigned long flags)
 {
 	if (mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | flags, NULL))
-		err(1, "cannot remount %s", path);
+		err(1, "cannot change the mount at %s", path);
 }
 
 /* A read-only root is writable only for a child that has its own mounts. */
@@ -178,7 +178,7 @@ bool root_is_share(dev_t device)
 void root_switch(void)
 {
 	static const char *const kept[] = { "/dev", "/proc", "/sys", "/run", KS_PREFIX, NULL };
-	/* The tools write here, and a broker that is installed on the host must not show through. */
+	/* The tools write here, and a broker installed on the host must not show through. */
 	static const char *const hidden[] = {
 		"/etc/kbroker", "/var/lib/kbrokerd", "/var/lib/kbroker-backup",
 		"/var/lib/kbroker-mirror", "/var/lib/kbroker-mounts", "/var/lib/kbroker-tokend",
