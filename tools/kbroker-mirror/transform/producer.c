@@ -215,6 +215,20 @@ static int blame_record(struct kb_link *link, int err)
 	return link->undelivered ? kb_link_fail_code(link, link->undelivered, NULL) : err;
 }
 
+static int send_offsets(struct kb_link *link, const rd_kafka_topic_partition_list_t *offsets,
+			const rd_kafka_consumer_group_metadata_t *membership)
+{
+	rd_kafka_error_t *error;
+
+	error = rd_kafka_send_offsets_to_transaction(link->client, offsets, membership, -1);
+	/* If the transaction has failed during that call, only the next one says why. */
+	if (rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR__STATE) {
+		rd_kafka_error_destroy(error);
+		error = rd_kafka_send_offsets_to_transaction(link->client, offsets, membership, -1);
+	}
+	return kb_link_check(link, error);
+}
+
 int kb_producer_commit(struct kb_link *link, const rd_kafka_topic_partition_list_t *offsets,
 		       const rd_kafka_consumer_group_metadata_t *membership)
 {
@@ -228,9 +242,7 @@ int kb_producer_commit(struct kb_link *link, const rd_kafka_topic_partition_list
 		return err;
 	/* The offsets are sent while the records are still on their way. */
 	if (!link->undelivered)
-		err = kb_link_check(link,
-				    rd_kafka_send_offsets_to_transaction(link->client, offsets,
-									 membership, -1));
+		err = send_offsets(link, offsets, membership);
 	if (!err && !sent)
 		err = kb_link_fail(ECANCELED, "the transaction was aborted");
 	err = err ?: kb_link_check(link, rd_kafka_commit_transaction(link->client, -1));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* What both ways to the broker have in common; see circuit.h. */
+/* The common part of both ways to the broker; see circuit.h. */
 #include "transform/circuit.h"
 
 int kb_circuit_init(struct kb_circuit *circuit, const struct kb_transform_options *options)

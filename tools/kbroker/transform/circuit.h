@@ -47,7 +47,7 @@ struct kb_circuit {
  * @partition: the partition
  * @start: the lowest offset
  * @end: the offset after the highest, or -1 for the end of the partition
- * @offsets: only so many offsets before the end are wanted
+ * @offsets: only this many offsets before the end are wanted
  * @bytes: reading stops at this size
  */
 struct kb_span {
