@@ -365,7 +365,7 @@ static void print_errors(char *text)
 /* The guest's advice names "kbroker", which the host may not have. */
 static void pass_errors(const char *guests)
 {
-	char *text = ks_copies_rename(guests), *via = kb_served_via(kb_program()), *advice;
+	char *text = ks_copies_rename(guests), *via = kb_served_via("kbroker-serve"), *advice;
 
 	kb.via = via;
 	advice = kb_advice(text);

@@ -49,7 +49,9 @@ def without_options():
                   ["0" * 16, "1", "2"])
     with Broker() as broker:
         equal("the host's files are not there", broker.exec("test", "-e", HOME)[0], 1)
-        equal("nor are its programs", broker.exec("python3", "-V")[0], 127)
+        ends("so a file that is meant for the current directory fails",
+             broker.exec("sh", "-c", "echo >result"), 1, "Read-only")
+        equal("the host's programs are not there", broker.exec("python3", "-V")[0], 127)
         equal("a mount of hostfs gives nothing", through_hostfs(broker, "private"), (False, False))
         reads_utf16(broker, "the command reads UTF-16 without them")
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """kbroker-serve transform --bootstrap-server. The arguments name the parts to run."""
 import json
+import random
 import signal
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -19,7 +21,7 @@ from serve_transform import (
     start,
     transform,
 )
-from tap import equal, say
+from tap import diag, equal, say
 from waits import wait_for
 
 PROMPT = ("--config", "group.initial.rebalance.delay.ms=0")
@@ -224,18 +226,42 @@ def logins():
         ends("and records that fit only alone get smaller batches", attempt(), 0, "")
 
 
-def kills():
+def kills(count=30000, rounds=1):
+    """The output of the network's transform passes a second one, which has the devices."""
+    def keep_killing():
+        while not done.is_set():
+            copies = [Launcher(*second) for _ in range(2)]
+            for copy in copies:
+                done.wait(random.uniform(0.1, 1))
+                copy.end(signal.SIGKILL)
+
     def restart():
         brokers[-1].crash()
         brokers.append(Broker("--data", "kills", *PROMPT))
 
     brokers = [Broker("--data", "kills", *PROMPT)]
-    exactly_once(30000, 1, restart)
+    done = threading.Event()
+    second = ("--data", "kills", "transform", "copied", "final", "-G", "second", "--batch-records",
+              count // 100, "--idle", "1s", "sed", "s/^/m/")
+    create("final", partitions=4)
+    killer = threading.Thread(target=keep_killing, daemon=True)
+    killer.start()
+    exactly_once(count, rounds, restart)
+    done.set()
+    killer.join()
+    diag(f"{sum(map(len, read('final')))} records have passed the second transform amid the kills")
+    ends("the second transform catches up", call(*second), 0, "")
+    say(read("final") == [[b"mn%d" % n for n in range(i, count, 4)] for i in range(4)],
+        "and has each record exactly once and in order")
     copy = start("copied", "numbers", "cat")
     copy.says("oldest record")
     brokers[-1].crash()
     equal("SIGTERM ends a transform whose broker is gone", copy.end(signal.SIGTERM)[0], 0)
 
 
-PARTS = {part.__name__: part for part in (single, logins, kills)}
-run(*(PARTS[name] for name in sys.argv[1:] or PARTS))
+def million():
+    kills(1000000, 3)
+
+
+PARTS = {part.__name__: part for part in (single, logins, kills, million)}
+run(*(PARTS[name] for name in sys.argv[1:] or ("single", "logins", "kills")))

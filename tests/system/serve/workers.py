@@ -4,6 +4,7 @@ import contextlib
 import http.server
 import json
 import os
+import pty
 import re
 import signal
 import socket
@@ -135,6 +136,16 @@ def signals():
     wait_for(lambda: process.poll() is not None or process.send_signal(signal.SIGINT), PATIENCE, 1)
     equal("the second one ends the command, and its attempt does not count",
           (process.returncode, sleepers(), attempt("firm")), (1, [], "1"))
+    ours, theirs = pty.openpty()
+    process = spawn("work", topic("hangup", 1), "-G", "h", "sh", "-c",
+                    ": >begun; until [ -e closed ]; do sleep 0.3; done; : >finished",
+                    program=("setsid", "--ctty", *AS_USER, "kbroker-serve"), stdin=theirs,
+                    stdout=theirs, stderr=theirs, start_new_session=False)
+    wait_for(Path("begun").exists, PATIENCE, 0.01)
+    os.close(ours)
+    write("closed", "")
+    equal("a job outlives the worker's terminal",
+          (process.wait(PATIENCE), Path("finished").exists()), (0, True))
     hang(worker(topic("killed", 1), *HANGS)).kill()
     equal("the job of a killed worker comes again, after its processes have ended",
           (attempt("killed"), sleepers()), ("2", []))
@@ -221,7 +232,7 @@ def mock_broker():
 
     cases = {
         "a job beyond --jobs": job() + job(), "a job with a wrong length": job(value_len=9),
-        "a topic without an end": job(b"t" * 256), "a huge job": message(1, length=1 << 40),
+        "a topic that it was not given": job(b"../t"), "a huge job": message(1, length=1 << 40),
         "a slot that is not its own": message(2, slot=1), "an empty slot": message(3),
         "freeing a command that runs": job() + message(3), "an unknown kind": job() + message(99),
     }

@@ -53,13 +53,12 @@ volatile sig_atomic_t ks_client_signals;
 
 static const int caught_signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
 static int signal_pipe[2] = { -1, -1 };
-static int signals_max = 1;
 static pid_t own_pid;
 static sigset_t passed_signals;
 /* Whether background processes inside keep the command's output and its errors open */
 static bool stays_open[2];
 static struct termios saved_modes;
-static bool has_terminal, is_raw, passes_input, follows_output, has_signalled;
+static bool has_terminal, is_raw, passes_input, follows_output, has_signalled, has_agent;
 
 static void restore_terminal(void)
 {
@@ -75,7 +74,7 @@ static void on_signal(int number)
 	/* An agent's child shares this memory until it executes its program. */
 	if (getpid() != own_pid)
 		return;
-	if ((number != SIGWINCH && ks_client_signals++ >= signals_max) ||
+	if ((number != SIGWINCH && ks_client_signals++ >= (has_agent ? AGENT_SIGNALS : 1)) ||
 	    write(signal_pipe[1], &(char){ number }, 1) < 0) {
 		restore_terminal();
 		_exit(128 + number);
@@ -171,6 +170,9 @@ static int pass_output(const struct ks_frame *frame)
 		return GOES_ON;
 	if (errno == EPIPE)
 		return 128 + SIGPIPE;
+	/* A worker goes on when its messages are lost, as after its terminal was closed. */
+	if (has_agent)
+		return GOES_ON;
 	kb_fail(errno, NULL, "cannot write the output: %s", strerror(errno));
 	return EXEC_FAILED;
 }
@@ -352,7 +354,8 @@ static void send_variables(int fd, struct ks_frame *frame)
 
 	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
 		add_variable(frame, usual[i]);
-	for (size_t i = 0; kb_opt_known("env") && (text = kb_opt_nth("env", i)); i++)
+	/* With an agent, these are for its commands. */
+	for (size_t i = 0; !has_agent && kb_opt_known("env") && (text = kb_opt_nth("env", i)); i++)
 		add_variable(frame, text);
 	kb.cmd = was;
 	ks_send(fd, KS_VARIABLES, frame->body, frame->len);
@@ -417,6 +420,7 @@ int ks_client_begin(struct ks_command *command)
 	ks_word(&request, "%s", getcwd(NULL, 0) ?: "/");
 	for (char **word = command->argv; *word; word++)
 		ks_word(&request, "%s", *word);
+	has_agent = command->channel.body;
 	send_variables(fd, &command->variables);
 	if (command->authorities.body)
 		ks_send(fd, KS_FILE, command->authorities.body, command->authorities.len);
@@ -424,9 +428,8 @@ int ks_client_begin(struct ks_command *command)
 		ks_send(fd, KS_FILE, command->settings.body, command->settings.len);
 	use_terminal(fd, command);
 	follows_output = command->follows_output;
-	if (command->channel.body) {
+	if (has_agent) {
 		ks_send(fd, KS_CHANNEL, command->channel.body, command->channel.len);
-		signals_max = AGENT_SIGNALS;
 		take_over();
 	}
 	ks_send(fd, request.kind, request.body, request.len);

@@ -162,7 +162,7 @@ bool ks_path_is_shared(const char *path)
 
 const char *ks_program_inside(const char *text)
 {
-	char *cwd = getcwd(NULL, 0), *full = kb_full_path(text);
+	char *full = kb_full_path(text);
 
 	if (!strcmp(text, "kbroker"))
 		return text;
@@ -179,8 +179,5 @@ const char *ks_program_inside(const char *text)
 			"the broker cannot run %s: it cannot see the host's programs", text);
 		return NULL;
 	}
-	if (text && !is_below(cwd ?: "", view.shares))
-		kb_warn("the current directory is not shared, so files that %s writes there are %s",
-			text, "lost; start the broker with --share to keep them");
 	return text;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A path that the user types on the host must mean the same file inside. That holds only in shared
- * directories: with --host-files, the guest may see an outdated file, and its changes are lost.
+ * directories: with --host-files, the guest cannot write a file, and may see an outdated one.
  */
 #ifndef KBROKER_SERVE_PATHS_H
 #define KBROKER_SERVE_PATHS_H

@@ -2,7 +2,7 @@
 /*
  * The guest's files. Its root is a layer in memory over the image, or over the host's root. All
  * programs and libraries of the image lie in KS_PREFIX, so they run in both. That layer must not
- * take a write that was meant for the host, so whatever looks like the host's is read-only.
+ * take a write that was meant for the host, so it is read-only, apart from /tmp.
  */
 #include <err.h>
 #include <fcntl.h>
@@ -61,12 +61,12 @@ static void remount(const char *path, unsigned long flags)
 		err(1, "cannot change the mount at %s", path);
 }
 
-/* A read-only root is writable only for a child that has its own mounts. */
+/* The root is writable only for a child that has its own mounts. */
 void root_copy_file(const struct ks_frame *file)
 {
 	pid_t pid;
 
-	if (host_root < 0 || !strncmp(file->body, "/run/", 5)) {
+	if (!strncmp(file->body, "/run/", 5)) {
 		copy_file(file);
 		return;
 	}
@@ -123,7 +123,7 @@ static void mount_tmp(void)
 {
 	struct stat st;
 
-	if (!lstat(HOST "/tmp", &st) && S_ISDIR(st.st_mode)) {
+	if (host_root >= 0 && !lstat(HOST "/tmp", &st) && S_ISDIR(st.st_mode)) {
 		mount_layer(HOST "/tmp", NEW "/tmp", "/mnt/tmp-layer");
 		if (!chmod(NEW "/tmp", 01777) && make_immutable("/mnt/tmp-layer/spare/work"))
 			return;
@@ -194,8 +194,7 @@ void root_switch(void)
 		host_root = open(HOST, O_PATH | O_CLOEXEC);
 	}
 	mount_layer(has_host ? HOST : "/", NEW, "/mnt/root-layer");
-	if (has_host)
-		mount_tmp();
+	mount_tmp();
 	for (const char *const *dir = kept; *dir; dir++)
 		mount_at(*dir, TEXT(NEW "%s", *dir), NULL, MS_BIND | MS_REC, NULL);
 	if (chdir(NEW) || mount(".", "/", NULL, MS_MOVE, NULL) || chroot(".") || chdir("/"))
@@ -208,8 +207,10 @@ void root_switch(void)
 	for (size_t i = 0; (file = settings_nth(KS_FILE, i)); i++)
 		copy_file(file);
 	mount_shares(0);
-	if (has_host)
-		remount("/", MS_RDONLY);
+	remount("/", MS_RDONLY);
+	/* A program's own directory in /tmp may be the host's, and so read-only. */
+	if (has_host && !mkdir("/run/tmp", 0) && !chmod("/run/tmp", 01777))
+		setenv("TMPDIR", "/run/tmp", 1);
 	for (size_t i = 0; (variable = setting_nth("proxy", i)); i++)
 		putenv((char *)variable);
 }

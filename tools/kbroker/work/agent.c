@@ -15,7 +15,7 @@
  * struct agent - the state of the loop
  * @guest: the part inside
  * @argv: the command
- * @group: the share group
+ * @queues: the group and its topics
  * @children: the processes
  * @running: the slots in use
  * @status: the exit status
@@ -23,7 +23,7 @@
 struct agent {
 	const struct kb_guest *guest;
 	char **argv;
-	const char *group;
+	const struct kb_work_queues *queues;
 	struct kb_children children;
 	int running;
 	int status;
@@ -36,15 +36,19 @@ static bool refuse(struct agent *agent, const struct kb_channel_head *head)
 }
 
 /* Returns whether @wire describes a body of @len bytes. @job then points into @wire. */
-static bool decode(const struct kb_wire_job *wire, size_t len, struct kb_delivery *job)
+static bool decode(const struct agent *agent, const struct kb_wire_job *wire, size_t len,
+		   struct kb_delivery *job)
 {
 	size_t key_len = MAX(wire->key_len, 0), value_len = MAX(wire->value_len, 0);
 	const char *bytes = (const char *)(wire + 1);
 
-	if (!memchr(wire->topic, 0, sizeof(wire->topic)) ||
+	/* A script can trust the topic to be one of those that it was started for. */
+	for (int i = 0; i < agent->queues->count; i++)
+		if (!strncmp(wire->topic, agent->queues->list[i].dev.topic, sizeof(wire->topic)))
+			job->topic = agent->queues->list[i].dev.topic;
+	if (!job->topic ||
 	    sizeof(*wire) + (uint64_t)key_len + value_len + wire->headers_len != len)
 		return false;
-	job->topic = wire->topic;
 	job->attempt = wire->attempt;
 	job->message = (struct kbroker_message){
 		.key = wire->key_len < 0 ? NULL : bytes,
@@ -75,7 +79,7 @@ static void start(struct agent *agent, const struct kb_delivery *job)
 
 static bool take_job(struct agent *agent, const struct kb_channel_head *head)
 {
-	struct kb_delivery job = { .group = agent->group };
+	struct kb_delivery job = { .group = agent->queues->group };
 	struct kb_wire_job *wire;
 	bool goes_on;
 
@@ -84,7 +88,7 @@ static bool take_job(struct agent *agent, const struct kb_channel_head *head)
 		return refuse(agent, head);
 	wire = kb_realloc(NULL, head->len);
 	goes_on = kb_channel_read(wire, head->len) &&
-		  (decode(wire, head->len, &job) || refuse(agent, head));
+		  (decode(agent, wire, head->len, &job) || refuse(agent, head));
 	if (goes_on)
 		start(agent, &job);
 	free(wire);
@@ -161,10 +165,11 @@ static bool serve_once(struct agent *agent)
 	return true;
 }
 
-int kb_work_agent_run(const struct kb_guest *guest, char **argv, const char *group, int jobs)
+int kb_work_agent_run(const struct kb_guest *guest, char **argv,
+		      const struct kb_work_queues *queues)
 {
-	struct agent agent = { guest, argv, group };
-	int err = kb_children_init(&agent.children, jobs);
+	struct agent agent = { guest, argv, queues };
+	int err = kb_children_init(&agent.children, (int)queues->jobs);
 
 	if (err)
 		return kb_fail(err, NULL, "cannot start processes: %s", strerror(err));

@@ -121,8 +121,12 @@ int kb_work_on_host(const struct kb_guest *guest, char **argv)
 	struct kb_work_options options = { 0 };
 	struct kb_work_queues queues = { 0 };
 
+	/* The part inside checks the topics. */
+	for (const char *topic = argv[0]; topic && queues.count < KB_WORK_TOPICS_MAX;
+	     topic = kb_opt_nth("then", queues.count - 1))
+		queues.list[queues.count++].dev.topic = topic;
 	return read_options(&options, &queues) ?: kb_program_check(argv[1]) ?:
-	       kb_work_agent_run(guest, argv + 1, queues.group, (int)queues.jobs);
+	       kb_work_agent_run(guest, argv + 1, &queues);
 }
 
 const struct kb_cmd kb_cmds_work[] = {

@@ -110,6 +110,7 @@ static bool runs_freely(const struct work *w, int i)
 /* ---- signals ---- */
 
 static volatile sig_atomic_t signals_caught;
+static pid_t own_pid;
 
 static void count_signal(int sig)
 {
@@ -117,6 +118,9 @@ static void count_signal(int sig)
 	int64_t now = kb_mono_ms();
 
 	(void)sig;
+	/* A command's process shares this memory until it executes its program. */
+	if (getpid() != own_pid)
+		return;
 	if (signals_caught == SIGNALS_KILL || (signals_caught && now - last < ECHO_MS))
 		return;
 	signals_caught++;
@@ -130,6 +134,7 @@ static void catch_signals(struct work *w)
 	struct sigaction action = { .sa_handler = count_signal }, old;
 	size_t i;
 
+	own_pid = getpid();
 	sigfillset(&action.sa_mask);
 	sigemptyset(&w->signals);
 	for (i = 0; i < ARRAY_SIZE(sigs); i++) {
