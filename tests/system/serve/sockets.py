@@ -20,7 +20,7 @@ import tls_lib as tls
 from device_lib import batch
 from listener_client import array
 from serve_clients import METADATA, advertised, connect
-from serve_kasan import KERNEL_OPTIONS, check_kernel, choose_kernel
+from serve_kasan import KASAN, KERNEL_OPTIONS, check_kernel, choose_kernel
 from serve_lib import AS_USER, MIB, PATIENCE, TOP, Broker, run, sh, spawn, traced, write
 from serve_network import has_news, reset
 from tap import diag, equal, say, skip
@@ -181,7 +181,9 @@ def socket_calls(broker, action):
     """Counts the kernel's reads and writes of TCP sockets, and its calls of poll()."""
     with traced(broker, "-yy", "-s0", "-e", "trace=recvmsg,sendmsg,poll,ppoll") as trace:
         action()
-    return collections.Counter(re.findall(r"\w+(?=\(\d+<TCP)|poll", trace.read_text()))
+    # With two processors, an idle one sleeps in a poll() without a timeout, for its signals.
+    text = re.sub(r"poll\(.*, 1, -1\b", "", trace.read_text()) if KASAN else trace.read_text()
+    return collections.Counter(re.findall(r"\w+(?=\(\d+<TCP)|poll(?=\()", text))
 
 
 def idle(broker):
