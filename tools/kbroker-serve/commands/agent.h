@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Commands that have a part inside and an agent on the host; see tools/kbroker/work/channel.h. */
+/* Commands that have a part inside and an agent on the host; see work/channel.h. */
 #ifndef KBROKER_SERVE_AGENT_H
 #define KBROKER_SERVE_AGENT_H
 

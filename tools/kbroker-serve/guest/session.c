@@ -16,7 +16,7 @@
 
 #include "guest.h"
 
-/* tools/kbroker/work/channel.c reads this variable. */
+/* The command's work/channel.c reads this variable. */
 #define CHANNEL_VARIABLE "KBROKER_SERVE_CHANNEL"
 
 /**

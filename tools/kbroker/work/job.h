@@ -20,7 +20,7 @@ struct kb_delivery {
 };
 
 /**
- * struct kb_job_input - what the command of a job gets
+ * struct kb_job_input - the files and variables of a job's command
  * @value: the file for its standard input
  * @details: the file of KBROKER_JOB, which it inherits
  * @variables: its environment

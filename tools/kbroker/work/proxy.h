@@ -10,11 +10,11 @@
 /**
  * struct kb_wire_job - the start of KB_CHANNEL_START; the key, value and headers follow
  * @topic: its topic, with a NUL
- * @offset: as in &struct kbroker_message
- * @timestamp: likewise
- * @partition: likewise
- * @headers_count: likewise
- * @attempt: as in &struct kb_delivery
+ * @offset: its offset
+ * @timestamp: its time
+ * @partition: its partition
+ * @headers_count: the number of its headers
+ * @attempt: the number of this delivery
  * @key_len: the bytes of the key, or -1 if it is null
  * @value_len: the same for the value
  * @headers_len: the bytes of the headers
