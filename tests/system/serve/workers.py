@@ -6,6 +6,7 @@ import json
 import os
 import pty
 import re
+import shutil
 import signal
 import socket
 import sqlite3
@@ -62,8 +63,8 @@ def surroundings():
     direct = call("sh", "-c", script, program=limited, cwd=app, env={"OWN": "a", "SET": "b"},
                   given="job")
     equal("a job has the caller's user, directory, variables, limits and signals",
-          call("-e", "SET=b", "work", topic("own", "job"), "-qG", "own", "-c", 1, "sh", "-c", script,
-               program=(*limited, "kbroker-serve"), cwd=app, env={"OWN": "a"}), direct)
+          call("-e", "SET=b", "work", topic("own", "job"), "-qG", "own", "-c", 1, "sh", "-c",
+               script, program=(*limited, "kbroker-serve"), cwd=app, env={"OWN": "a"}), direct)
     ends("and no descriptor but its job's",
          work(topic("fds", 1), "-c", 1, "sh", "-c", "echo $KBROKER_JOB; ls /proc/$$/fd"), 0,
          r"\A/proc/self/fd/(\d+)\n0\n1\n\1\n2\n\Z")
@@ -276,7 +277,7 @@ def application():
             self.end_headers()
 
     start, script = recipe("use/application.rst", "Try it with")
-    write(directory("shop") / "ship.py", (TOP / "Documentation/examples/orders/ship.py").read_text())
+    shutil.copy(TOP / "Documentation/examples/orders/ship.py", directory("shop"))
     orders = []
     with Broker(*start), http.server.HTTPServer(("127.0.0.1", 8001), Warehouse) as warehouse:
         threading.Thread(target=warehouse.serve_forever).start()

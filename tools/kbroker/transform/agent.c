@@ -10,7 +10,8 @@
 static bool is_valid_run(const struct kb_channel_head *head)
 {
 	return (head->kind == KB_CHANNEL_RUN || head->kind == KB_CHANNEL_RUN_QUIET) &&
-	       head->len <= KB_CHANNEL_BODY_MAX && (uint64_t)head->number <= KB_CHANNEL_BODY_MAX + 1ull;
+	       head->len <= KB_CHANNEL_BODY_MAX &&
+	       (uint64_t)head->number <= KB_CHANNEL_BODY_MAX + 1ull;
 }
 
 static void run(struct kb_runner *runner, const struct kb_channel_head *head, void *input)

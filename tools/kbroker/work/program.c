@@ -57,7 +57,8 @@ int kb_work_cannot_run(const char *program, int err)
 	if (kb_channel_is_inside())
 		return KB_NOT_FOUND;
 	if (err == ENOENT && !find(program))
-		hint = "its interpreter is missing: check its first line, also for a carriage return";
+		hint = "its interpreter is missing: check its first line, "
+		       "also for a carriage return";
 	else if (err == ENOENT && !access(program, F_OK))
 		hint = "a program in this directory needs ./ before its name";
 	else if (err == ENOENT && strchr(program, ' '))
