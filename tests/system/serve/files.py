@@ -48,6 +48,7 @@ def without_options():
                   re.findall(r"(?:CapPrm|NoNewPrivs|Seccomp):\s*(\w+)", status),
                   ["0" * 16, "1", "2"])
     with Broker() as broker:
+        say("warning" not in broker.said(), "the start has no warning", broker.said())
         equal("the host's files are not there", broker.exec("test", "-e", HOME)[0], 1)
         ends("so a file that is meant for the current directory fails",
              broker.exec("sh", "-c", "echo >result"), 1, "Read-only")
