@@ -149,8 +149,8 @@ def external_journal():
     cuts_with_external_journal()
     recoveries()
     if sys.argv[2] == "6.1":
-        cuts_with_external_journal("--hide-journal")
-        say(any(map(loses, counts)), "a cut loses records if the launcher cannot see that journal")
+        cuts_with_external_journal("--deny-journal")
+        say(any(map(loses, counts)), "a cut loses records if /sys denies that journal")
 
 
 threading.Thread(target=serve_disks, daemon=True).start()

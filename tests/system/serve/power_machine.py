@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """power_machine.py LAUNCHER LIBRARY [--format] [--without-fua] [--without-sync]
-    [--external-journal [--hide-journal]]
+    [--external-journal [--deny-journal]]
 
 The machine of power.py runs this. LIBRARY takes O_DSYNC away from the launcher.
 """
 import subprocess
 import sys
+from pathlib import Path
 
 from disks_lib import Disks
 from serve_filter import FDATASYNC, take_away
@@ -23,8 +24,11 @@ subprocess.run(("mount", "-o", "commit=3000,noauto_da_alloc,noinit_itable", devi
                check=True)
 with open("/proc/sys/vm/dirty_writeback_centisecs", "w", encoding="ascii") as file:
     file.write("0")
-if "--hide-journal" in sys.argv:
+if "--deny-journal" in sys.argv:
     subprocess.run(("mount", "-t", "tmpfs", "hidden", "/sys/fs/ext4"), check=True)
+    facts = Path("/sys/fs/ext4", Path(device).resolve().name)
+    facts.mkdir()
+    (facts / "journal_task").write_text("<none>\n", encoding="ascii")
 environment = {"HOME": "/nonexistent"}
 if "--without-fua" in sys.argv or "--without-sync" in sys.argv:
     environment["LD_PRELOAD"] = sys.argv[2]
