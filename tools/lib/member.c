@@ -40,6 +40,7 @@
  * struct kbroker_member - see <kbroker/member.h>
  * @reader: walks the batches in @buf; it has no record unless @walking
  * @progress: the shared page; @no_page until that is needed
+ * @count: where records are counted: in @progress, or with @confirm in @unconfirmed
  * @joined: 1 in a transaction, else 0; it is added to the offset that the page gets
  * @partition: of the batches
  * @batches: the device has the batch format
@@ -57,11 +58,15 @@
  * @group: name of the group
  * @max_poll_ms: the setting
  * @short_since: when it was first seen to be alone here without all partitions, or 0
+ * @confirm: see kbl_member_defer(); or NULL
+ * @confirm_arg: its argument
+ * @unconfirmed: the count that @progress gets after @confirm
  * @link: the link to the broker
  */
 struct kbroker_member {
 	struct kbroker_reader reader;
 	struct kbroker_progress *progress;
+	__s64 *count;
 	s64 joined;
 	s32 partition;
 	bool batches;
@@ -79,6 +84,9 @@ struct kbroker_member {
 	char *group;
 	__u64 max_poll_ms;
 	s64 short_since;
+	int (*confirm)(void *arg);
+	void *confirm_arg;
+	__s64 unconfirmed;
 	struct kbl_link link;
 };
 
@@ -164,6 +172,7 @@ int kbl_member_adopt(struct kbroker_member **member, int fd, const char *topic, 
 	}
 	m->fd = fd;
 	m->progress = &m->no_page;
+	m->count = &m->unconfirmed;
 	m->singles_max = KBL_MEMBER_SINGLES_MIN;
 	m->group = strdup(group);
 	m->max_poll_ms = config->max_poll_ms;
@@ -198,6 +207,7 @@ void kbroker_member_abandon(struct kbroker_member *m)
 	kbl_close(&m->fd);
 	if (m->progress != &m->no_page)
 		munmap(m->progress, sizeof(*m->progress));
+	m->count = &m->unconfirmed;
 	m->progress = &m->no_page;
 }
 
@@ -318,7 +328,23 @@ int kbroker_member_state(struct kbroker_member *m, char *text, size_t size)
 /* The records below @offset are consumed. The broker may look at any time. */
 static inline void kbl_member_count(struct kbroker_member *m, s64 offset)
 {
-	__atomic_store_n(&m->progress->consumed, offset, __ATOMIC_RELAXED);
+	__atomic_store_n(m->count, offset, __ATOMIC_RELAXED);
+}
+
+void kbl_member_defer(struct kbroker_member *m, int (*confirm)(void *arg), void *arg)
+{
+	m->confirm = confirm;
+	m->confirm_arg = arg;
+}
+
+/* Call this before the broker counts. Returns 0 or a negative errno. */
+static int kbl_member_confirm(struct kbroker_member *m)
+{
+	int err = m->confirm ? m->confirm(m->confirm_arg) : 0;
+
+	if (m->confirm && !err)
+		__atomic_store_n(&m->progress->consumed, m->unconfirmed, __ATOMIC_RELAXED);
+	return err;
 }
 
 static inline bool kbl_member_is_recalled(const struct kbroker_member *m)
@@ -330,7 +356,7 @@ static inline bool kbl_member_is_recalled(const struct kbroker_member *m)
 static void kbl_member_end_walk(struct kbroker_member *m)
 {
 	if (m->walking && !m->joined)
-		kbl_member_count(m, m->progress->consumed + 1);
+		kbl_member_count(m, *m->count + 1);
 	m->walking = false;
 	/* The reader keeps its memory, which the last message points into. */
 	m->reader.quick = 0;
@@ -354,7 +380,7 @@ int kbroker_member_commit(struct kbroker_member *m)
 	if (m->walking)
 		kbl_member_back_off(m);
 	m->singles = 0;
-	err = kbl_member_ioctl(m, KBROKER_IOC_COMMIT, NULL);
+	err = kbl_member_confirm(m) ?: kbl_member_ioctl(m, KBROKER_IOC_COMMIT, NULL);
 	if (!err)
 		m->holds = false;
 	return err == -EAGAIN && m->link.waits ? -ESTALE : err;
@@ -453,6 +479,8 @@ static bool kbl_member_map(struct kbroker_member *m)
 	if (page == MAP_FAILED)
 		return false;
 	__atomic_store_n(&m->progress, page, __ATOMIC_RELAXED);
+	if (!m->confirm)
+		m->count = &m->progress->consumed;
 	m->mapped = true;
 	return true;
 }
@@ -515,8 +543,12 @@ static int kbl_member_read(struct kbroker_member *m, struct kbroker_message *mes
 		if (len > 0) {
 			m->partition = m->progress->partition;
 			kbroker_reader_set(&m->reader, m->buf.bytes, len, m->progress->consumed);
+			m->unconfirmed = m->progress->consumed;
 			if (kbl_member_walk(m, message))
 				return 1;
+			err = kbl_member_confirm(m);
+			if (err)
+				return err;
 			continue;
 		}
 		if (!len)
@@ -575,6 +607,9 @@ static noinline int kbl_member_poll_other(struct kbroker_member *m, struct kbrok
 	}
 	if (m->walking && kbl_member_walk(m, message))
 		return 1;
+	ret = kbl_member_confirm(m);
+	if (ret)
+		return ret;
 	kbl_link_lock(&m->link);
 	ret = kbl_member_wait(m, message, timeout_ms);
 	m->overtaken = ret == -EPIPE && !m->joined;

@@ -24,6 +24,14 @@ int kbl_member_ioctl(struct kbroker_member *member, unsigned long request, void 
 /** kbl_member_await() - wait until the member has its device again; 0 or a negative errno */
 int kbl_member_await(struct kbroker_member *member);
 
+/**
+ * kbl_member_defer() - count records only after @confirm(@arg) has returned 0
+ *
+ * It is called before each read of the device and each commit, which fail with its negative errno.
+ * Call this before the first poll. The member must not join transactions.
+ */
+void kbl_member_defer(struct kbroker_member *member, int (*confirm)(void *arg), void *arg);
+
 /** kbl_member_keep_loss() - after -EPIPE: leave the group's position where it is at the close */
 void kbl_member_keep_loss(struct kbroker_member *member);
 

@@ -9,8 +9,9 @@ import shutil
 import signal
 
 from serve_lib import (AS_USER, BUILD, HOME, PATIENCE, WORK, Broker, call, directory, ends,
-                       run, spawn, write)
+                       proc_file, run, spawn, write)
 from tap import equal, say
+from waits import wait_for
 
 UNSHARED = r"cannot reach .*not in a shared directory\n.*--share"
 
@@ -77,6 +78,38 @@ def pipes():
     equal("and in good order at SIGINT", process.wait(PATIENCE), 0)
 
 
+def accidents():
+    def rest(group):
+        return call("consume", "many", "-G", group, "-e")[1].split()
+
+    lines = [f"{n:0999}" for n in range(3000)]
+    call("topic", "create", "many", "--partitions", 1)
+    call("produce", "many", given="\n".join(lines))
+    for group, redirection in (("full", ">/dev/full"), ("closed", ">&-")):
+        ends(f"consume {redirection} fails",
+             shell(f"kbroker-serve consume many -G {group} -e {redirection}"), 1, "cannot write")
+        say(rest(group) == lines, "and its group keeps the records")
+    equal("which it gets only once", rest("full"), [])
+    process = spawn("consume", "many", "-G", "killed", "-e")
+    got = [process.stdout.readline().strip() for _ in range(200)]
+    wait_for(lambda: "pipe_write" in proc_file(process.pid, "wchan"), PATIENCE)
+    process.kill()
+    got += process.stdout.read().split()
+    wait_for(lambda: "consume" not in call("exec", "ps")[1], PATIENCE)
+    again = rest("killed")
+    say(set(got + again) >= set(lines) and len(again) < 2950,
+        "the group of a killed consumer gets what the host has not written", len(got), len(again))
+    call("topic", "create", "torn", "--partitions", 1)
+    process = spawn("produce", "torn")
+    print("whole\npart", end="", file=process.stdin, flush=True)
+    wait_for(lambda: call("consume", "torn", "-o", 0, "-e")[1], PATIENCE)
+    process.kill()
+    wait_for(lambda: "produce" not in call("exec", "ps")[1], PATIENCE)
+    equal("a killed producer stores no part of a line", call("consume", "torn", "-o", 0, "-e")[1],
+          "whole\n")
+    ends("a closed input is not empty", shell("kbroker-serve produce torn <&-"), 1, "cannot read")
+
+
 def terminal():
     def on_terminal(*words):
         return spawn(*words, program=("setsid", "--ctty", *AS_USER, "kbroker-serve"), stdin=theirs,
@@ -141,6 +174,7 @@ def main():
         pipes()
         terminal()
         paths(broker)
+        accidents()
 
 
 def programs():

@@ -137,6 +137,13 @@ def signals():
     wait_for(lambda: process.poll() is not None or process.send_signal(signal.SIGINT), PATIENCE, 1)
     equal("the second one ends the command, and its attempt does not count",
           (process.returncode, sleepers(), attempt("firm")), (1, [], "1"))
+    process = worker(topic("paused", 1), "-c", 1, "--timeout", "1s", "sh", "-c",
+                     "kill -STOP $PPID; echo done")
+    process.stdout.readline()
+    call("exec", "sleep", "1.2")
+    process.send_signal(signal.SIGCONT)
+    equal("a job that ends while its worker is suspended has not timed out",
+          (process.wait(PATIENCE), process.stderr.read()), (0, ""))
     ours, theirs = pty.openpty()
     process = spawn("work", topic("hangup", 1), "-G", "h", "sh", "-c",
                     ": >begun; until [ -e closed ]; do sleep 0.3; done; : >finished",

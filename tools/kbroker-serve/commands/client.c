@@ -31,7 +31,7 @@
 /* A worker needs three signals to kill its commands. This is the way out if the broker hangs. */
 #define AGENT_SIGNALS	4
 
-enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
+enum { GOES_ON = -1, LOST = -2, SILENT = -3, FAILED = -4 };
 
 /**
  * struct input - standard input on its way to the command
@@ -150,10 +150,10 @@ static int read_input(struct input *input)
 
 	if (n < 0 && errno == EAGAIN)
 		return GOES_ON;
-	/* nohup gives an input that is open only for writing. */
-	if (n < 0 && errno != EBADF) {
+	/* nohup gives an input that is open only for writing, and "exec" reads it unasked. */
+	if (n < 0 && (errno != EBADF || kb.object->cmds != kb_cmds_serve)) {
 		kb_fail(errno, NULL, "cannot read standard input: %s", strerror(errno));
-		return EXEC_FAILED;
+		return FAILED;
 	}
 	enlarge_input_pipe(n);
 	input->is_wanted = false;
@@ -174,7 +174,7 @@ static int pass_output(const struct ks_frame *frame)
 	if (has_agent)
 		return GOES_ON;
 	kb_fail(errno, NULL, "cannot write the output: %s", strerror(errno));
-	return EXEC_FAILED;
+	return FAILED;
 }
 
 static int take_frame(int fd, bool *wants_input)
@@ -186,6 +186,8 @@ static int take_frame(int fd, bool *wants_input)
 		return LOST;
 	if (frame.kind == KS_MORE)
 		*wants_input = true;
+	else if (frame.kind == KS_CONFIRM)
+		ks_send(fd, KS_CONFIRM, NULL, 0);
 	else if (frame.kind == KS_KEY_REFUSED)
 		ks_keys_refused();
 	else if (frame.kind == KS_BACKGROUND && frame.len == ARRAY_SIZE(stays_open))
@@ -308,11 +310,20 @@ static const struct kb_cmd *use_own_options(void)
 	return was;
 }
 
+/* Its use must still fail. The lower descriptors are open. */
+static void fill_closed(int fd, int other_mode)
+{
+	if (fcntl(fd, F_GETFD) < 0)
+		open("/dev/null", other_mode);
+}
+
 static int connect_to_broker(void)
 {
 	const struct kb_cmd *was = use_own_options();
 	int fd;
 
+	fill_closed(STDIN_FILENO, O_WRONLY);
+	fill_closed(STDOUT_FILENO, O_RDONLY);
 	ks_fill_standard_descriptors();
 	signal(SIGPIPE, SIG_IGN);
 	fd = ks_directory_connect();

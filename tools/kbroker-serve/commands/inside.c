@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent.h"
+#include "cli/bulk_output.h"
 #include "cli/first_error.h"
 #include "client.h"
 #include "common/file.h"
@@ -344,6 +345,8 @@ int kb_serve_inside(char **typed, int argc, char **argv)
 	if (take_options(&line) || take_arguments(&line, argc, argv) || add_keys(&line) ||
 	    add_variables(&line) || add_tier_key(&line))
 		return KB_REFUSED;
+	if (is_one_of("consume") && kb_opt_has("group"))
+		ks_word(&line.command.variables, KB_CONFIRM_VARIABLE "=");
 	line.command.argv = whole_line(line.words);
 	line.command.reads_input |= is_one_of("transaction run") ||
 				    (is_one_of("produce") && argc == 1) ||

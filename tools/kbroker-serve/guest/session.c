@@ -18,6 +18,8 @@
 
 /* The command's work/channel.c reads this variable. */
 #define CHANNEL_VARIABLE "KBROKER_SERVE_CHANNEL"
+/* The client sets this one to ask for a socket; see the command's cli/bulk_output.h. */
+#define CONFIRM_VARIABLE "KBROKER_SERVE_CONFIRM"
 
 /**
  * struct session - a command and its client
@@ -30,6 +32,7 @@
  * @taken: how much of that it has taken
  * @settings: the file with its settings of S3, or NULL
  * @refusals: the FIFO beside that file, or -1
+ * @confirm: the socket on which the command asks for a KS_CONFIRM, or -1
  * @channel: the descriptor of the command's own connection to the host, or -1
  */
 struct session {
@@ -42,6 +45,7 @@ struct session {
 	size_t taken;
 	const char *settings;
 	int refusals;
+	int confirm;
 	int channel;
 };
 
@@ -125,7 +129,7 @@ static void fork_with_pipes(struct session *s)
 			err(1, "cannot create a pipe");
 	/*
 	 * A full pipe costs a switch of processes. That of the output stays small all the same: a
-	 * consumer acknowledges what is in it, and an error message would overtake it.
+	 * consumer of "exec" acknowledges what is in it, and an error message would overtake it.
 	 */
 	fcntl(pipes[STDIN_FILENO][0], F_SETPIPE_SZ, 2 * KS_INPUT_MAX);
 	s->pid = must_fork();
@@ -170,6 +174,8 @@ static bool take_frame(struct session *s)
 		shut(&s->fds[0]);
 	else if (frame.kind == KS_FILE)
 		root_copy_file(&frame);
+	else if (frame.kind == KS_CONFIRM)
+		send(s->confirm, "", 1, MSG_DONTWAIT);
 	else if (frame.kind == KS_SIGNAL)
 		signal_command(s, frame.body[0]);
 	else if (frame.kind == KS_WINDOW && frame.len == sizeof(s->window))
@@ -202,28 +208,6 @@ static ssize_t pass_output(struct session *s, int i)
 	return n > 0 && ks_send(s->client, i == 1 ? KS_OUTPUT : KS_ERRORS, data, n) ? n : 0;
 }
 
-/* Waits for one event. Returns false if the client has left. */
-static bool relay_once(struct session *s, int *process)
-{
-	struct pollfd fds[] = {
-		{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
-		{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
-		{ s->client, POLLIN }, { *process, POLLIN }, { s->refusals, POLLIN },
-	};
-
-	poll(fds, 6, -1);
-	if (fds[0].revents)
-		pass_input(s);
-	for (int i = 1; i <= 2; i++)
-		if (fds[i].revents)
-			pass_output(s, i);
-	if (fds[4].revents)
-		shut(process);
-	if (fds[5].revents)
-		remote_pass_refusals(s->refusals, s->client);
-	return !fds[3].revents || take_frame(s);
-}
-
 /* Passes on all that the command has written, but need not keep up with its background. */
 static void drain(struct session *s, int i)
 {
@@ -235,6 +219,41 @@ static void drain(struct session *s, int i)
 		n = s->fds[i] < 0 ? 0 : pass_output(s, i);
 		left -= n;
 	} while (n && left >= 0);
+}
+
+static void ask_confirmation(struct session *s)
+{
+	if (read(s->confirm, &(char){}, 1) != 1) {
+		shut(&s->confirm);
+		return;
+	}
+	drain(s, 1);
+	ks_send(s->client, KS_CONFIRM, NULL, 0);
+}
+
+/* Waits for one event. Returns false if the client has left. */
+static bool relay_once(struct session *s, int *process)
+{
+	struct pollfd fds[] = {
+		{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
+		{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
+		{ s->client, POLLIN }, { *process, POLLIN }, { s->refusals, POLLIN },
+		{ s->confirm, POLLIN },
+	};
+
+	poll(fds, 7, -1);
+	if (fds[0].revents)
+		pass_input(s);
+	for (int i = 1; i <= 2; i++)
+		if (fds[i].revents)
+			pass_output(s, i);
+	if (fds[4].revents)
+		shut(process);
+	if (fds[5].revents)
+		remote_pass_refusals(s->refusals, s->client);
+	if (fds[6].revents)
+		ask_confirmation(s);
+	return !fds[3].revents || take_frame(s);
 }
 
 /* Returns false if the client has left before the command's end. */
@@ -286,11 +305,23 @@ static void finish(struct session *s)
 		free(frame.body);
 }
 
-/* The command inherits the connection. */
-static void give_channel(int fd)
+/* The command inherits @fd, and finds it in @variable. */
+static void give(const char *variable, int fd)
 {
 	fcntl(fd, F_SETFD, 0);
-	setenv(CHANNEL_VARIABLE, TEXT("%d", fd), 1);
+	setenv(variable, TEXT("%d", fd), 1);
+}
+
+/* Returns the command's end. */
+static int open_confirm(struct session *s)
+{
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
+		err(1, "cannot create a socket");
+	s->confirm = ends[0];
+	give(CONFIRM_VARIABLE, ends[1]);
+	return ends[1];
 }
 
 static void remove_settings(const struct session *s)
@@ -304,10 +335,11 @@ static void remove_settings(const struct session *s)
 
 void session_serve(int client)
 {
-	struct session s = { .client = client, .refusals = -1, .channel = -1 };
+	struct session s = { .client = client, .refusals = -1, .confirm = -1, .channel = -1 };
 	bool has_ended;
 	struct ks_frame frame;
 	sigset_t all;
+	int asker;
 
 	/* At a stop, this process outlasts its command, and reports the status. */
 	sigfillset(&all);
@@ -337,7 +369,8 @@ void session_serve(int client)
 	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW || frame.kind == KS_FILE ||
 		 frame.kind == KS_CHANNEL);
 	if (s.channel >= 0)
-		give_channel(s.channel);
+		give(CHANNEL_VARIABLE, s.channel);
+	asker = getenv(CONFIRM_VARIABLE) ? open_confirm(&s) : -1;
 	if (s.settings)
 		s.refusals = remote_open_refusals(s.settings);
 	if (s.terminal)
@@ -347,6 +380,7 @@ void session_serve(int client)
 	if (!s.pid)
 		answer(&frame, s.terminal);
 	close(s.channel);
+	close(asker);
 	/* A command is not preempted for each of its small writes, so they share a frame. */
 	if (!s.terminal)
 		sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){});

@@ -3,7 +3,9 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/param.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "cli/bulk_output.h"
@@ -60,4 +62,26 @@ void kb_bulk_output_begin(void)
 		return;
 	setvbuf(stream, buffer, _IOFBF, sizeof(buffer));
 	stdout = stream;
+}
+
+bool kb_bulk_output_is_relayed(void)
+{
+	return getenv(KB_CONFIRM_VARIABLE);
+}
+
+int kb_bulk_output_confirm(void)
+{
+	struct pollfd host = { atoi(getenv(KB_CONFIRM_VARIABLE)), POLLIN };
+	/* A late answer would be taken for the next one. */
+	static bool has_failed;
+	char byte = 0;
+
+	has_failed = has_failed || fflush(stdout) || ferror(stdout) ||
+		     send(host.fd, &byte, 1, MSG_NOSIGNAL) != 1;
+	while (!has_failed && kb_poll(&host, 1, -1) <= 0 && !kb_interrupted())
+		;
+	if (!has_failed && !host.revents)
+		poll(&host, 1, GRACE_MS);
+	has_failed = has_failed || recv(host.fd, &byte, 1, MSG_DONTWAIT) != 1;
+	return has_failed ? -ECOMM : 0;
 }

@@ -14,4 +14,12 @@
  */
 void kb_bulk_output_begin(void);
 
+/* Inside kbroker-serve, this names a socket that answers a byte when the host has written. */
+#define KB_CONFIRM_VARIABLE "KBROKER_SERVE_CONFIRM"
+
+/** kb_bulk_output_is_relayed() - whether kb_bulk_output_confirm() can be called */
+bool kb_bulk_output_is_relayed(void);
+/** kb_bulk_output_confirm() - flush, and wait until the host has written it all; 0 or -ECOMM */
+int kb_bulk_output_confirm(void);
+
 #endif /* KBROKER_TOOL_BULK_OUTPUT_H */

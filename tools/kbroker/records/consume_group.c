@@ -5,7 +5,8 @@
  *
  * Asking for a record tells the kernel that the one before it was consumed. So the command
  * writes out each record before it asks for the next one: a record that could not be
- * written is given to the group again.
+ * written is given to the group again. For "kbroker-serve consume", only the host's write counts.
+ * The command waits for that once for each read of the device.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -14,6 +15,7 @@
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
+#include "cli/bulk_output.h"
 #include "groups/groups.h"
 #include "kbroker.h"
 #include "kernel/device.h"
@@ -36,6 +38,8 @@
  * @fd: the descriptor to wait for
  * @start: where a group without committed offsets starts, NULL for the device's default
  * @printer: prints the records
+ * @is_relayed: the host of kbroker-serve writes the output
+ * @confirmed: how many records it has written
  * @stop: with --exit the ends of the partitions when the command started, else NULL
  * @partitions: entries of @stop
  * @offline: with --exit, a partition was left out, since the broker could not open its log
@@ -51,6 +55,8 @@ struct group_consume {
 	int fd;
 	const char *start;
 	struct kb_printer printer;
+	bool is_relayed;
+	uint64_t confirmed;
 	int64_t *stop;
 	uint32_t partitions;
 	bool offline;
@@ -61,6 +67,16 @@ struct group_consume {
 };
 
 /* ---- becoming a member ---- */
+
+static int confirm(void *arg)
+{
+	struct group_consume *g = arg;
+	int err = g->confirmed == g->printer.printed ? 0 : kb_bulk_output_confirm();
+
+	if (!err)
+		g->confirmed = g->printer.printed;
+	return err;
+}
 
 static int join(struct group_consume *g)
 {
@@ -77,6 +93,9 @@ static int join(struct group_consume *g)
 	free(root);
 	if (!ret)
 		g->fd = kbroker_member_fd(g->member);
+	g->is_relayed = kb_bulk_output_is_relayed();
+	if (!ret && g->is_relayed)
+		kbl_member_defer(g->member, confirm, g);
 	return ret ? kb_fail_errno(-ret, "cannot read single records of topic %s", g->dev.topic) : KB_OK;
 }
 
@@ -217,6 +236,8 @@ static enum step read_failed(struct group_consume *g, int err)
 		return STEP_WAIT;
 	case EINTR:
 		return STEP_RECORD;
+	case ECOMM:
+		return STEP_END;
 	case ENODEV:
 		kb_topic_ended(&g->dev);
 		return STEP_FAILED;
@@ -244,7 +265,7 @@ static enum step read_one(struct group_consume *g)
 	int ret;
 
 	/* the poll tells the kernel that the last record was consumed */
-	if (fflush(stdout))
+	if (!g->is_relayed && fflush(stdout))
 		return STEP_END;
 	ret = kbroker_member_poll(g->member, &message, 0);
 	if (ret <= 0)

@@ -76,6 +76,9 @@ static enum kb_input_result fill(struct kb_input *in, int timeout_ms)
 		in->error = errno;
 		return KB_INPUT_ERROR;
 	}
+	/* Under kbroker-serve, a client that is killed causes a signal and the end of the input. */
+	if (!n && kb_interrupted())
+		return KB_INPUT_STOP;
 	in->eof = !n;
 	in->end += (size_t)n;
 	return KB_INPUT_RECORD;

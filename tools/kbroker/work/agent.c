@@ -127,7 +127,8 @@ static int64_t report(struct kb_children *children)
 
 	while ((slot = kb_children_reap(children)) >= 0)
 		kb_channel_put((struct kb_channel_head){
-			KB_CHANNEL_EXITED, slot, children->list[slot].status
+			children->list[slot].terminated ? KB_CHANNEL_TERMINATED : KB_CHANNEL_EXITED,
+			slot, children->list[slot].status
 		});
 	next = kb_children_tend(children);
 	for (slot = 0; slot < children->slots; slot++) {

@@ -26,6 +26,7 @@ enum kb_channel_kind {
 	/* From its agent */
 	KB_CHANNEL_STARTED,	/* the slot, or a negative errno in its place */
 	KB_CHANNEL_EXITED,	/* the number is the waitpid() status of the slot's command */
+	KB_CHANNEL_TERMINATED,	/* the same, after the agent has sent it a signal */
 	KB_CHANNEL_ENDED,	/* the number tells how many KB_CHANNEL_END this answers */
 	KB_CHANNEL_NO_READER,	/* the commands' output has lost its reader */
 	/* From the proxy of "transform" */

@@ -265,6 +265,9 @@ static void judge_exits(struct work *w)
 	while ((i = w->ops->reap(&w->children)) >= 0) {
 		struct slot *slot = &w->slots[i];
 
+		/* A suspended agent learns of the timeout and of the exit at the same time. */
+		if (!w->children.list[i].terminated)
+			slot->ending = KB_ENDING_OWN;
 		kb_verdict_find(&slot->verdict, &w->options->later, slot->ending, w->children.list[i].status);
 		if (kb_verdict_repeats(&slot->verdict))
 			w->ops->end(&w->children, i, KB_GRACE_MS);

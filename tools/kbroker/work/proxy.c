@@ -27,7 +27,8 @@ static void take_event(struct kb_children *children, const struct kb_channel_hea
 
 	if (head->kind == KB_CHANNEL_NO_READER) {
 		children->lacks_reader = true;
-	} else if (head->kind == KB_CHANNEL_EXITED) {
+	} else if (head->kind == KB_CHANNEL_EXITED || head->kind == KB_CHANNEL_TERMINATED) {
+		child->terminated = head->kind == KB_CHANNEL_TERMINATED;
 		child->unreaped = true;
 		child->status = (int)head->number;
 	} else {
