@@ -150,8 +150,8 @@ static int read_input(struct input *input)
 
 	if (n < 0 && errno == EAGAIN)
 		return GOES_ON;
-	/* nohup gives an input that is open only for writing, and "exec" reads it unasked. */
-	if (n < 0 && (errno != EBADF || kb.object->cmds != kb_cmds_serve)) {
+	/* nohup gives an input that is open only for writing, which a program may never read. */
+	if (n < 0 && (errno != EBADF || !kb.cmd->runs_other)) {
 		kb_fail(errno, NULL, "cannot read standard input: %s", strerror(errno));
 		return FAILED;
 	}

@@ -71,17 +71,12 @@ bool kb_bulk_output_is_relayed(void)
 
 int kb_bulk_output_confirm(void)
 {
-	struct pollfd host = { atoi(getenv(KB_CONFIRM_VARIABLE)), POLLIN };
-	/* A late answer would be taken for the next one. */
-	static bool has_failed;
+	int fd = atoi(getenv(KB_CONFIRM_VARIABLE));
 	char byte = 0;
 
-	has_failed = has_failed || fflush(stdout) || ferror(stdout) ||
-		     send(host.fd, &byte, 1, MSG_NOSIGNAL) != 1;
-	while (!has_failed && kb_poll(&host, 1, -1) <= 0 && !kb_interrupted())
-		;
-	if (!has_failed && !host.revents)
-		poll(&host, 1, GRACE_MS);
-	has_failed = has_failed || recv(host.fd, &byte, 1, MSG_DONTWAIT) != 1;
-	return has_failed ? -ECOMM : 0;
+	/* After a signal, too, the host writes all that it has got. A second one ends the wait. */
+	if (fflush(stdout) || ferror(stdout) || send(fd, &byte, 1, MSG_NOSIGNAL) != 1 ||
+	    TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) != 1)
+		return -ECOMM;
+	return 0;
 }
