@@ -193,7 +193,7 @@ def versions():
 
 def advice():
     setup = write("setup", "kbroker topic create t --config min.insync.replicas=2")
-    with Broker("--port", 9093, "--setup", setup) as broker:
+    with Broker("--port", 9093, "--temporary", "--setup", setup) as broker:
         say("'kbroker-serve --port 9093 topic alter" in broker.said(),
             "the start's advice names a command that the host has", broker.said())
 
