@@ -245,14 +245,14 @@ static void follow_background(int fd)
 	if (pid > 0)
 		return;
 	null = open("/dev/null", O_RDWR);
-	for (int i = STDIN_FILENO; !pid && i <= STDERR_FILENO; i++)
-		if (i == STDIN_FILENO || !stays_open[i - 1])
-			dup2(null, i);
 	for (size_t i = 0; i < ARRAY_SIZE(caught_signals); i++)
 		if (signal(caught_signals[i], SIG_DFL) == SIG_IGN)
 			signal(caught_signals[i], SIG_IGN);
-	while (take_frame(fd, &(bool){}) == GOES_ON)
-		;
+	do {
+		for (int i = STDIN_FILENO; !pid && i <= STDERR_FILENO; i++)
+			if (i == STDIN_FILENO || !stays_open[i - 1])
+				dup2(null, i);
+	} while (take_frame(fd, &(bool){}) == GOES_ON);
 	if (!pid)
 		_exit(0);
 }

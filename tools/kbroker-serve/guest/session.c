@@ -283,6 +283,26 @@ static bool is_stopping(void)
 	return !sigpending(&pending) && sigismember(&pending, SIGTERM);
 }
 
+static void report_background(const struct session *s)
+{
+	ks_send(s->client, KS_BACKGROUND, (uint8_t[]){ s->fds[1] >= 0, s->fds[2] >= 0 }, 2);
+}
+
+static void relay_background(struct session *s)
+{
+	s->pid = 0;
+	shut(&s->fds[0]);
+	while (has_background(s)) {
+		int output = s->fds[1], errors = s->fds[2];
+
+		if (!relay_once(s, &(int){ -1 }))
+			break;
+		if (s->fds[1] != output || s->fds[2] != errors)
+			report_background(s);
+	}
+	shutdown(s->client, SHUT_WR);
+}
+
 static void finish(struct session *s)
 {
 	struct ks_frame frame;
@@ -291,15 +311,10 @@ static void finish(struct session *s)
 	if (s->channel >= 0 && is_stopping())
 		return;
 	if (has_background(s))
-		ks_send(s->client, KS_BACKGROUND, (uint8_t[]){ s->fds[1] >= 0, s->fds[2] >= 0 }, 2);
+		report_background(s);
 	ks_send(s->client, KS_EXIT, &(uint8_t){ wait_for(s->pid) }, 1);
-	if (has_background(s)) {
-		s->pid = 0;
-		shut(&s->fds[0]);
-		while (has_background(s) && relay_once(s, &(int){ -1 }))
-			;
-		shutdown(s->client, SHUT_WR);
-	}
+	if (has_background(s))
+		relay_background(s);
 	/* Closing with unread input would reset the connection, and could lose the status. */
 	while (ks_receive(s->client, &frame))
 		free(frame.body);

@@ -108,7 +108,7 @@ enum ks_kind {
 	KS_OUTPUT = 'o',	/* bytes */
 	KS_ERRORS = 'e',	/* bytes */
 	/* Background processes keep the outputs open, and their frames can follow KS_EXIT. */
-	KS_BACKGROUND = 'b',	/* a byte each for output and errors: 1 if it is open */
+	KS_BACKGROUND = 'b',	/* for output and errors, 1 if it is open; sent at each change */
 	KS_CONFIRM = 'y',	/* the client sends it back when it has written the earlier output */
 	KS_EXIT = 'q',		/* the status, as one byte */
 };
