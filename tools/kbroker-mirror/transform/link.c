@@ -59,16 +59,16 @@ static int errno_of(rd_kafka_resp_err_t code)
 	switch (code) {
 	case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
 	case RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE:
-		return EMSGSIZE;
+		return -EMSGSIZE;
 	case RD_KAFKA_RESP_ERR_INVALID_RECORD:
 	case RD_KAFKA_RESP_ERR_INVALID_MSG:
 	case RD_KAFKA_RESP_ERR__BAD_MSG:
 	case RD_KAFKA_RESP_ERR__BAD_COMPRESSION:
-		return EBADMSG;
+		return -EBADMSG;
 	case RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED:
-		return EOPNOTSUPP;
+		return -EOPNOTSUPP;
 	default:
-		return ECOMM;
+		return -ECOMM;
 	}
 }
 
@@ -102,7 +102,7 @@ int kb_link_fail_code(struct kb_link *link, rd_kafka_resp_err_t code, const char
 	default:
 		break;
 	}
-	return kb_link_fail(errno_of(code), "%s", text && *text ? text : rd_kafka_err2str(code));
+	return kb_link_fail(-errno_of(code), "%s", text && *text ? text : rd_kafka_err2str(code));
 }
 
 int kb_link_check(struct kb_link *link, rd_kafka_error_t *error)

@@ -17,6 +17,7 @@ static bool is_valid_run(const struct kb_channel_head *head)
 static void run(struct kb_runner *runner, const struct kb_channel_head *head, void *input)
 {
 	struct kb_channel_head result = { KB_CHANNEL_OUTPUT };
+	const struct iovec parts[2] = { { input, head->len } };
 	struct kb_fault fault = { 0 };
 	char partition[16];
 	bool good;
@@ -26,8 +27,7 @@ static void run(struct kb_runner *runner, const struct kb_channel_head *head, vo
 	runner->output_max = (size_t)head->number;
 	/* Only KB_CHANNEL_HALT can follow a run, and it may have come with the input. */
 	good = kb_channel_has_buffered() ? kb_runner_halted(&fault) :
-	       kb_runner_run(runner, (struct iovec[2]){ { input, head->len } },
-			     head->kind == KB_CHANNEL_RUN_QUIET, &fault);
+	       kb_runner_run(runner, parts, head->kind == KB_CHANNEL_RUN_QUIET, &fault);
 	if (fault.kind == KB_FAULT_START && !kb_program_may_run_later(fault.number))
 		kb_work_cannot_run(runner->options->argv[0], fault.number);
 	result.slot = !good;

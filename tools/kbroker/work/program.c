@@ -57,13 +57,11 @@ int kb_work_cannot_run(const char *program, int err)
 	if (kb_channel_is_inside())
 		return KB_NOT_FOUND;
 	if (err == ENOENT && !find(program))
-		hint = "its interpreter is missing: check its first line, "
-		       "also for a carriage return";
+		hint = "its interpreter is missing: check its first line, also for carriage returns";
 	else if (err == ENOENT && !access(program, F_OK))
 		hint = "a program in this directory needs ./ before its name";
 	else if (err == ENOENT && strchr(program, ' '))
-		hint = "the command is not run by a shell: give its words separately, "
-		       "or use sh -c '...'";
+		hint = "no shell runs the command: give its words separately, or use sh -c '...'";
 	else if (err == EACCES)
 		hint = "'chmod +x' makes a file executable";
 	kb_fail(err, hint, "cannot run %s: %s", program, strerror(err));
