@@ -186,7 +186,7 @@ def programs():
 def versions():
     for name in ("kbroker", "kbroker-serve", "kbroker-mirror", "kbrokerd", "kbroker-tlsd",
                  "kbroker-tokend"):
-        ends(f"{name} tells its version", call("--version", program=[BUILD / "tools" / name]), 0,
+        ends(f"{name} shows its version", call("--version", program=[BUILD / "tools" / name]), 0,
              rf"\A{name} \d+\.\d+\.\d+\n\Z")
 
 

@@ -82,7 +82,7 @@ def bad_records(_):
     equal("it does not expire, and its topic keeps its other configs",
           [configs_of("dead")[name] for name in ("retention.ms", "segment.ms")], ["-1", "3600000"])
     produce("mixed", ["}"])
-    ends("a bad record that comes alone is told from a broken command",
+    ends("a single bad record is not mistaken for a broken command",
          transform("mixed", "good", "jq", "[.][]"), 65, "stopped at record mixed/0/4")
 
 

@@ -118,7 +118,7 @@ def options():
     ends("a missing program gives 127", work("slow", "absent"), 127, "cannot run absent")
     write("crlf", "#!/bin/sh\r\n").chmod(0o755)
     status, _, errors = work(topic("unrun", 1), "./crlf")
-    equal("so does a missing interpreter, which is told once",
+    equal("so does a missing interpreter, which is reported once",
           (status, errors.count("carriage return"), attempt("unrun")), (127, 1, "1"))
     ends("an absent topic is named", work("absent", "cat"), 1, "'kbroker-serve topic create absent")
     ends("a wrong option gives 2", work("slow", "--later", "x", "cat"), 2, "--later")

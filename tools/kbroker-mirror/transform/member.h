@@ -33,8 +33,8 @@ struct kb_place {
  * @looks: the looks since the last batch
  * @told: the last reason of a wait that the user was told, or NULL
  * @lost: the partitions whose next records retention has deleted, like "0,2"; or NULL
- * @failure: the result of all further takes, since librdkafka goes on after an unreadable record
- * @has_joined: the process has been a member; this outlasts kb_member_leave()
+ * @failure: the result of all further takes, since librdkafka skips an unreadable record
+ * @has_joined: the process has been a member; kb_member_leave() keeps this
  */
 struct kb_member {
 	struct kb_link *consumer;

@@ -170,7 +170,7 @@ static int pass_output(const struct ks_frame *frame)
 		return GOES_ON;
 	if (errno == EPIPE)
 		return 128 + SIGPIPE;
-	/* A worker goes on when its messages are lost, as after its terminal was closed. */
+	/* A worker continues when its messages are lost, as after its terminal was closed. */
 	if (has_agent)
 		return GOES_ON;
 	kb_fail(errno, NULL, "cannot write the output: %s", strerror(errno));
@@ -236,7 +236,7 @@ static bool await_guest(int fd, const char *what, int timeout_ms)
 	return timeout_ms < 0 || poll(&broker, 1, timeout_ms - notice_ms);
 }
 
-/* As after a local command, the output of its background processes goes on after this one's end. */
+/* A child relays the output of the command's background processes after this process exits. */
 static void follow_background(int fd)
 {
 	pid_t pid = stays_open[0] || stays_open[1] ? fork() : 1;

@@ -66,7 +66,7 @@ static bool lacks_topic(struct kb_circuit *circuit)
 	return circuit->ops->lacks_topic && circuit->ops->lacks_topic(circuit);
 }
 
-/* Closes the circuit, which is opened again after a pause. A failure that lasts is told once. */
+/* Closes the circuit, which is opened again after a pause. A lasting failure is reported once. */
 static void retry(struct transform *t, const char *what, const char *cause)
 {
 	char *text = kb_asprintf("%s%s%s", what, cause ? ": " : "", cause ?: "");
