@@ -29,6 +29,8 @@ JARS = os.path.join(os.environ.get("KBROKER_CACHE") or os.path.join(
 JAVA = ("java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{JARS}/*")
 FAR, FAR_SASL, FAR_TLS = "10.0.2.2:9092", "10.0.2.2:9093", "10.0.2.2:9094"
 USER, PASSWORD, STORE_PASSWORD = "mirror", "open-sesame", "store-sesame"
+# The mirror says this when Kafka 4 refuses the SCRAM login of an old librdkafka.
+SCRAM_HINT = "librdkafka 2.6.1 or later"
 
 
 class Link:
