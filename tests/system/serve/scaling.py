@@ -78,7 +78,7 @@ def rack_of(node, number):
 def small():
     """Without TLS, and with the token that has the most zeros"""
     token = "A" * 64
-    nodes = zero, one, two = make_nodes(3, token)
+    nodes = zero, one, two = make_nodes(3, token, "--no-cluster-tls")
     start_all([zero], "--topic", "wide:6", "--rack", "a", peers=names(1))
     ends("the last node cannot leave", zero.exec("kbroker", "cluster", "leave"), 1, "last node")
     start_all([one, two], "--rack", "b", peers=names(3))
