@@ -200,10 +200,10 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_min), 0, S64_MAX, 0 },
 	/*
-	 * The minimum number of in-sync replicas for a write with ``acks=all`` to be accepted. It
-	 * is capped at the number of replicas. In a cluster, only the topic's own value applies: a
-	 * new topic copies the value of the broker that creates it, and keeps it if the broker's
-	 * value changes.
+	 * The minimum number of in-sync replicas for a write with ``acks=all`` to be accepted, and
+	 * for one with ``acks=1`` unless the topic has ``flush.policy=async``. It is capped at the
+	 * number of replicas. In a cluster, only the topic's own value applies: a new topic copies
+	 * the value of the broker that creates it, and keeps it if the broker's value changes.
 	 * Kafka: uses 1 if it is not set. In a kbroker cluster, a topic with 3 or more replicas
 	 * then requires a majority of them.
 	 */
@@ -247,7 +247,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * The time to retain records. A segment is deleted once this has passed since both its last
 	 * record's arrival and its newest timestamp, or later if the clock has jumped or
 	 * ``retention.hold.groups`` holds the segment. -1 means no limit. While neither the topic
-	 * nor its broker sets this, every group holds the records that it has not finished.
+	 * nor its broker sets this, every group holds the records that it has not finished. A topic
+	 * named ``dlq.*`` or with ``dead.letter.source`` ignores the broker's retention by default.
 	 * Kafka: never waits for a group.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),
@@ -327,8 +328,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold) },
 	/*
-	 * The maximum time for which an idle group, or one in ``retention.hold.groups``, holds an
-	 * unfinished segment.
+	 * The maximum time for which an unfinished segment is held by an idle group, by that of a
+	 * user who may only read the topic, or by one in ``retention.hold.groups``.
 	 * ``retention.ms`` applies again once both the segment's newest record and its last write
 	 * are older than this. -1 means no limit. It is listed only while it is set.
 	 * Kafka: has no such config.
@@ -872,8 +873,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  1, INT_MAX, 100 << 20, .memory = 1 },
 	/*
 	 * The principals that have all permissions regardless of ACLs, separated by semicolons:
-	 * ``User:admin;User:backup``. Without ACLs, only they can change other users, quotas and
-	 * broker configs after a login.
+	 * ``User:admin;User:backup``. Without ACLs, only they and those mapped to root or the
+	 * broker's owner can change other users, quotas and broker configs after a login.
 	 */
 	{ "super.users", NULL, KBR_CONFIG_PRINCIPALS, 0, .local = true },
 	/* The maximum ``transaction.timeout.ms`` that a producer may request. */
