@@ -4,8 +4,8 @@
 
 #include "groups/pace.h"
 
-/* A group that has not moved for this long was idle, and not between two commits. */
-#define IDLE_SECONDS	35
+/* A group that has not moved for this long was idle. Kafka Connect commits once a minute. */
+#define IDLE_SECONDS	65
 /* Older steps are left out once the newer ones cover this time. */
 #define SPAN_SECONDS	30
 
@@ -15,11 +15,12 @@ double kb_pace_add(struct kb_pace *pace, double rate, double seconds)
 	size_t steps;
 
 	if (rate < 0 || (!rate && pace->idle + seconds > IDLE_SECONDS)) {
-		*pace = (struct kb_pace){};
+		*pace = (struct kb_pace){ .is_resting = !rate };
 		return rate;
 	}
-	pace->idle += seconds;
+	pace->idle = seconds + (pace->is_resting ? 0 : pace->idle);
 	if (rate > 0) {
+		pace->is_resting = false;
 		pace->steps[pace->count % KB_PACE_STEPS].records = rate * seconds;
 		pace->steps[pace->count++ % KB_PACE_STEPS].seconds = pace->idle;
 		pace->idle = 0;

@@ -15,6 +15,7 @@
  * @steps: the records of each step, and the seconds since the one before it
  * @count: number of steps so far; @steps is a ring
  * @idle: seconds since the last step
+ * @is_resting: the group has had no work for long, so its next step covers only one interval
  */
 struct kb_pace {
 	struct {
@@ -23,6 +24,7 @@ struct kb_pace {
 	} steps[KB_PACE_STEPS];
 	size_t count;
 	double idle;
+	bool is_resting;
 };
 
 /**
