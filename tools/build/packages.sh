@@ -76,6 +76,7 @@ packages_for()
 	apps)       [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] ||
 			echo postgresql ;;
 	librdkafka) echo make g++ libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev ;;
+	node)       ;;	# Debian's is too old.
 	# These need only what Maven, npm or micromamba fetches.
 	new-librdkafka) ;;
 	avro|helm|kafkajs|kafka|mirrormaker|kafka-upstream|testcontainers|fault-clients) ;;

@@ -38,6 +38,7 @@
 #	new-librdkafka	run the mirror with the newest librdkafka of conda-forge
 #	testcontainers	run the image with Testcontainers for Java
 #	schemas, schema-clients	run Confluent's serializers for Python; for JavaScript
+#	node		run the scripts of the web page: checks for Node.js 26, which Debian lacks
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
 #	helm, kubernetes	render the chart; install it on a Kubernetes of one node
@@ -78,6 +79,7 @@ expand()
 	bench) echo tools python kafka-peer kcat ;;
 	bench-module) echo "$(expand demo) python source-7.3 kafka-peer mirrormaker interop nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml python bench-counts" ;;
+	web)   echo web node ;;
 	kubernetes) echo python helm s3 kubernetes ;;
 	races) echo source-7.3 tools daemon vm-6.12 python selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz python conversations ;;
@@ -92,7 +94,7 @@ expand()
 			echo "build-$kernel vm-$kernel"
 		done
 		echo tools python uml unit instructions daemon checks litmus selftests docs
-		echo interop s3 helm schemas new-librdkafka
+		echo interop s3 helm schemas new-librdkafka node
 		[ "$(kb_sample_kernel)" != uml ] ||
 			echo source-7.3 launcher serve-packages fault-clients
 		;;
@@ -443,6 +445,15 @@ build_librdkafka()
 	}
 }
 
+check_node()
+{
+	local found
+
+	found=$(node --version 2>/dev/null) || found=none
+	[[ $found =~ ^v([0-9]+) && ${BASH_REMATCH[1]} -ge 26 ]] ||
+		kb_skip "the web page's tests need Node.js 26 as the command node (found: $found)"
+}
+
 fetch()
 {
 	case $1 in
@@ -464,6 +475,7 @@ fetch()
 	keycloak) fetch_jars "$KB_CACHE/keycloak" "$KB_TOP/tests/compat/keycloak/pom.xml" ;;
 	avro) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/unit/schemas/java/pom.xml" ;;
 	python) fetch_python ;;
+	node) check_node ;;
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
