@@ -14,7 +14,7 @@ from transform_lib import outputs, produce, values
 from waits import comes_true
 
 PICKY = "awk", "/bad/ {exit 3} {print}"
-STOPPED = [("transform_stopped", None)]
+KINDS = [("group_lag", None), ("transform_stopped", None)]
 
 
 def transform(name, *command, group=None, options=(), program=("kbroker",)):
@@ -33,8 +33,12 @@ def findings(*view):
     return json.loads(kbroker(*view or ("broker", "status"), "--json"))["attention"]
 
 
-def stops():
-    return [each for each in findings() if each["kind"] == "transform_stopped"]
+def stops(*view):
+    return [each for each in findings(*view) if each["kind"] == "transform_stopped"]
+
+
+def lags():
+    return [each["text"] for each in findings() if each["kind"] == "group_lag"]
 
 
 def places():
@@ -44,19 +48,21 @@ def places():
 def views(monitor):
     fill("a", "1", "2", "bad", "4")
     equal("the transform stops", transform("a", *PICKY).returncode, 65)
-    found = findings()
-    equal("the status names the transform, the record and the reason, instead of the lag",
+    found = stops()
+    equal("the status names the transform, the record and the reason",
           [(each["level"], each["text"].split(". ")[0], each["record"]) for each in found],
           [("error", "Transform a has stopped at record a/0/2: the command ended with status 3",
             {"topic": "a", "partition": 0, "offset": 2, "offset_text": "2"})])
+    equal("the warning about its lag does not advise a start", lags(),
+          ["Group a has no members and is 10 min behind: 2 records."])
     kbroker("backup", f"{DIR}.backup")
     say("_transform_stops" not in kbroker("restore", f"{DIR}.backup", "--prefix", "x", "--dry-run"),
         "a backup leaves the notes out")
     shutil.rmtree(f"{DIR}.backup")
-    equal("top has the same", findings("top", "-i", "1"), found)
-    say(comes_true(lambda: json.loads(monitor.get("/state"))["attention"] == found, 30),
+    equal("top has the same", stops("top", "-i", "1"), found)
+    say(comes_true(lambda: found[0] in json.loads(monitor.get("/state"))["attention"], 30),
         "so has the page of a user without rights", monitor.notices())
-    equal("and its metrics", monitor.kinds(), STOPPED)
+    equal("and its metrics", monitor.kinds(), KINDS)
     kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", DIR)
     say(comes_true(lambda: stops() == found, 30), "it survives a restart of the broker", findings())
@@ -111,12 +117,29 @@ def other_user():
     equal("other records in the topic are ignored", places(), [("d", 1)])
 
 
+def false_notes():
+    """Each writer of the topic can name any group."""
+    def report():
+        produce("_transform_stops", {"key": "e/0/billing", "value": "0 x"})
+        return ("billing", 0) in places(), any("Group billing" in text for text in lags())
+
+    fill("e", "1")
+    kbroker("group", "reset-offsets", "billing", "--topic", "e", "--to-earliest")
+    equal("a note does not hide a group's lag", report(), (True, True))
+    kbroker("topic", "delete", "_transform_stops", "--now")
+    topic("_transform_stops")
+    for _ in range(70):
+        produce("_transform_stops", {"key": "filler", "value": "x" * 500_000})
+    equal("the groups do not wait until a large topic has been read", report(), (False, True))
+
+
 def main():
     with Monitor() as monitor:
         views(monitor)
     endings()
     privacy()
     other_user()
+    false_notes()
 
 
 run(main)

@@ -19,6 +19,12 @@
 #define TEXT_SIZE	800
 /* A group that was put at the record after its note is not stopped. Clocks may differ by this. */
 #define SKEW_MS		60000
+/*
+ * All findings about groups wait for the notes, so no more than this is read. Compaction keeps true
+ * notes far below it. Each record counts with its bytes and RECORD_COST.
+ */
+#define READ_MAX	(32 << 20)
+#define RECORD_COST	128
 
 /* Small segments let compaction bound the notes of a transform that is restarted in a loop. */
 const char *const kb_stops_configs[] = {
@@ -148,14 +154,17 @@ void kb_stops_mark(struct kb_groups *groups)
 	struct kbroker_consumer *reader = NULL;
 	char *root = kb_device_root();
 	struct kbroker_message note;
+	size_t spent = 0;
 	int64_t end;
 
 	config.mount = root;
 	if (!kbroker_consumer_open(&reader, KB_STOPS_TOPIC, &config) &&
 	    !kb_read_end(reader, 0, &end) &&
 	    !kbroker_consumer_assign(reader, 0, KBROKER_OFFSET_BEGIN))
-		while (kb_read_below(reader, 0, end, &note) > 0)
+		while (spent < READ_MAX && kb_read_below(reader, 0, end, &note) > 0) {
 			take_note(groups, &note);
+			spent += RECORD_COST + note.key_len + note.value_len + note.headers_len;
+		}
 	kbroker_consumer_close(reader);
 	free(root);
 }

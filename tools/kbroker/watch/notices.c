@@ -644,7 +644,11 @@ static const char *behind_format(const struct kb_group *group)
 	if (group->share)
 		return group->members_count ? "The oldest job of queue %s is %s old; %" PRId64 " unfinished." :
 		       "Queue %s has no workers, and its oldest job is %s old; %" PRId64 " unfinished. Start them.";
-	return group->members_count ? "Group %s is %s behind: %" PRId64 " records." :
+	if (group->members_count)
+		return "Group %s is %s behind: %" PRId64 " records.";
+	/* A note changes only the advice, because its writer may have no rights to the group. */
+	return kb_notices_is_stopped(group) ?
+	       "Group %s has no members and is %s behind: %" PRId64 " records." :
 	       "Group %s has no members and is %s behind: %" PRId64 " records. Start its consumers.";
 }
 
@@ -657,7 +661,7 @@ static void check_groups(struct kb_watch *watch)
 	for (i = 0; i < now->groups.count; i++) {
 		const struct kb_group *group = &now->groups.list[i];
 
-		if (!is_behind(now, i) || kb_notices_is_stopped(group) || behind++ >= NAMED_MAX)
+		if (!is_behind(now, i) || behind++ >= NAMED_MAX)
 			continue;
 		snprintf(age, sizeof(age), "%s%s", now->lags[i].at_least ? "at least " : "",
 			 kb_human_span(behind_ms(now, i), span));
