@@ -8,10 +8,11 @@ import re
 import shutil
 import subprocess
 
+from advice_lib import of_controller, of_node, of_serve
 from browse_lib import GROUP, Page
 from serve_lib import PATIENCE, TOP, Broker, call, ends, run
 from tap import equal, say
-from waits import wait_for
+from waits import comes_true, wait_for
 
 ASSETS = TOP / "tools/kbroker/web/assets"
 # A command that lacks --data, or quotes it wrongly, does not find this broker.
@@ -24,13 +25,21 @@ OTHERWISE = {
     "broker start --dir %s": ("broker start --dir {dir}", 1, "is running"),
     "cluster start": ("cluster start", 1, "not a node of a cluster"),
     "cluster status": ("cluster status", 1, "not a node of a cluster"),
+    "group reset-offsets --topic=%s:%d --to-offset %d %s":
+        ("group reset-offsets --topic=in:0 --to-offset 1 near", 0, ""),
     "group top": ("group top --count 1", 0, "resize"),
     "log check %s": ("log check {dir}/jobs-0", 0, "jobs-0"),
     "tier list": ("tier list", 1, "no remote storage"),
+    "tier verify": ("tier verify", 1, "no remote storage"),
     "topic alter %s --config dead.letter.source=%s":
         ("topic alter dead --config dead.letter.source=in", 0, ""),
-    "topic undelete %s --partition %": ("topic undelete in --partition 0 --as new", 1, "kept no"),
+    "topic describe %s%s": ("topic describe -- jobs", 0, "jobs"),
+    "topic undelete %s --partition %d --as %.200s-%d-rescued":
+        ("topic undelete in --partition 0 --as in-0-rescued", 1, "kept no"),
 }
+# These need a cluster, and run there with the controller's.
+IN_CLUSTER = ("topic alter %s --config min.insync.replicas=%d",
+              "topic alter %s --replication-factor %d")
 
 
 def paste(command):
@@ -132,16 +141,41 @@ def groups(page):
 
 
 def findings(page):
-    """Most findings need a failure, so their commands are taken from the sources."""
     launcher = evaluate(page, "target.program")
-    sources = "".join(path.read_text() for path in TOP.glob("tools/kbroker/watch/notices*.c"))
-    found = set(re.findall(r'(?:kbroker|kbroker_about|kb_notice_command)\("([a-z][^"]*)"', sources))
-    say(len(found) > 20, "the commands of the findings are found", *found)
+    say(len(of_node()) > 30 and len(of_serve()) > 7, "the commands of the findings are found")
     directory = page.get("/state")["broker"]["dir"]
-    for form in sorted(found):
+    for form in (each for each in of_node() if each not in IN_CLUSTER):
         plain = form.replace("%s", "resize" if form.startswith("group") else "jobs")
-        words, *result = OTHERWISE.get(form, (plain, 0, ""))
+        words, *result = OTHERWISE.get(form, (plain.replace("%d", "0"), 0, ""))
         ends(form, paste(f"{launcher} {words.format(dir=directory)}"), *result)
+    for start, form in of_serve():
+        words, *result = OTHERWISE.get(form, (form, 0, ""))
+        ends(f"instead of {start.strip()}: {form}", paste(f"{launcher} {words}"), *result)
+
+
+def follow(page, name, is_wanted):
+    """Pastes the command of the first such finding, which must end it."""
+    def found():
+        return [each for each in page.get("/state")["attention"] if is_wanted(each)]
+
+    pasted(f"the page's command for {name} succeeds", wait_for(found, PATIENCE, 1)[0]["command"])
+    say(comes_true(lambda: not found(), PATIENCE, 1), "and ends the finding", found())
+
+
+def controller(page):
+    launcher = evaluate(page, "target.program")
+    page.create("thin", options="--replication-factor 1")
+    follow(page, "few replicas", lambda each: each["kind"] == "few_replicas")
+    page.create("wide", 3)
+    say(len(of_controller()) > 5, "the controller's commands are found")
+    for form in *IN_CLUSTER, *of_controller():
+        words = form.replace("%s/%d", "wide/0").replace("%s", "wide").replace("%d", "2")
+        pasted(form, f"{launcher} {words}")
+    pasted("a node crashes", f"{launcher} node crash 2")
+    follow(page, "that node", lambda each: each["kind"] == "broker_down")
+    pasted("the first node crashes", f"{launcher} node crash 1")
+    paste(f"{launcher} cluster start")
+    follow(page, "a missing listener", lambda each: each["kind"] == "listener_missing")
 
 
 def offered():
@@ -150,4 +184,9 @@ def offered():
             part(Page(broker))
 
 
-run(offered)
+def offered_by_nodes():
+    with Broker("--data", f"three {DATA}", "--nodes", 3) as broker:
+        controller(Page(broker))
+
+
+run(offered, offered_by_nodes)
