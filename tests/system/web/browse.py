@@ -6,9 +6,9 @@ import random
 import time
 
 from browse_lib import FIRST_MS, HUGE, ODD, PARTITIONS, Page, huge_offsets, records, shop, walk
-from serve_lib import MIB, Broker, call, run
+from serve_lib import MIB, PATIENCE, Broker, call, run, spawn
 from tap import equal, say
-from waits import wait_for
+from waits import comes_true, wait_for
 
 TOTAL = 4000
 
@@ -159,6 +159,22 @@ def huge():
         equal("and select their record", whole(page, "huge", HUGE + 2)["value"], "2")
 
 
+def held_back(page):
+    def held():
+        return [page.get("/browse", topic="held", partition=n, back=1)["held"] for n in range(3)]
+
+    page.create("held", 3, "-r 1")
+    writers = [spawn("--data", page.broker.data, "produce", "held", "--partition", n,
+                     "--transaction") for n in range(3)]
+    for writer in writers:
+        print("open", file=writer.stdin, flush=True)
+    say(comes_true(lambda: held() == [1] * 3, PATIENCE, 1),
+        "an open transaction is reported, on whichever broker its partition is", held())
+    for writer in writers:
+        writer.communicate("", PATIENCE)
+    say(comes_true(lambda: held() == [0] * 3, PATIENCE, 1), "until it ends", held())
+
+
 def cluster():
     with Broker("--temporary", "--nodes", 3) as broker:
         page = Page(broker)
@@ -173,6 +189,7 @@ def cluster():
         equal("their offsets and sizes are unknown, and not 0",
               {p[key] for p in away for key in ("log_start_offset", "log_end_offset", "bytes")},
               {None})
+        held_back(page)
         equal("a node crashes", call("node", "crash", 3, "--data", broker.data)[0], 0)
         began = time.monotonic()
         answer = page.get("/browse", topic="far", back=1)

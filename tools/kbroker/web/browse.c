@@ -24,6 +24,7 @@
 
 #include "groups/letters.h"
 #include "kernel/device.h"
+#include "records/held.h"
 #include "web/browse.h"
 
 /* The partitions of a request share this budget. A record costs its bytes and RECORD_COST. */
@@ -90,7 +91,7 @@ struct part {
 	int32_t number;
 	int64_t low;
 	int64_t high;
-	int64_t held;
+	struct kb_held held;
 	int64_t start;
 	int64_t reached;
 	int64_t reached_ms;
@@ -108,7 +109,6 @@ struct part {
  * @decoder: decodes its records
  * @problem: why the last of the unknown records could not be decoded
  * @consumer: reads one partition at a time
- * @device: the topic's device "all", which also sees uncommitted records
  * @topic_id: the topic's id, in hex
  * @parts: the partitions
  * @count: entries of @parts
@@ -122,7 +122,6 @@ struct scan {
 	struct kb_web_decoder *decoder;
 	struct kb_why problem;
 	struct kbroker_consumer *consumer;
-	int device;
 	char topic_id[2 * 16 + 1];
 	struct part *parts;
 	size_t count;
@@ -229,8 +228,6 @@ static void close_topic(struct scan *scan)
 	if (scan->consumer)
 		timer_delete(scan->alarm);
 	kbroker_consumer_close(scan->consumer);
-	if (scan->device >= 0)
-		close(scan->device);
 }
 
 /* A cursor or an offset means nothing in a topic that was deleted and created again. */
@@ -238,14 +235,12 @@ static int identify(struct scan *scan, const char *root)
 {
 	char *path = kb_asprintf("%s/%s/all", root, scan->query->topic);
 	struct kbroker_info info = { .size = sizeof(info) };
-	uint32_t isolation = KBROKER_READ_UNCOMMITTED;
 	const char *wanted = scan->query->topic_id;
-	int err = 0;
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	int err = fd < 0 || ioctl(fd, KBROKER_IOC_GET_INFO, &info) ? -errno : 0;
 
-	scan->device = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	if (scan->device < 0 || ioctl(scan->device, KBROKER_IOC_GET_INFO, &info) ||
-	    ioctl(scan->device, KBROKER_IOC_SET_ISOLATION, &isolation))
-		err = -errno;
+	if (fd >= 0)
+		close(fd);
 	free(path);
 	base16_encode_update(scan->topic_id, sizeof(info.topic_id), info.topic_id);
 	return err ?: *wanted && strcmp(wanted, scan->topic_id) ? -ESTALE : 0;
@@ -257,7 +252,6 @@ static int open_topic(struct scan *scan)
 	int err = make_alarm(scan);
 	char *root;
 
-	scan->device = -1;
 	if (err)
 		return err;
 	root = kb_device_root();
@@ -271,20 +265,6 @@ static int open_topic(struct scan *scan)
 	if (!err && (uint32_t)scan->query->first >= kbroker_consumer_partitions(scan->consumer))
 		return -ERANGE;
 	return err;
-}
-
-/*
- * Returns how many offsets of an assigned partition wait for a transaction, and not just for the
- * replicas or the disk. The readable end is read last, so that new records do not count.
- */
-static int64_t find_held(struct scan *scan, int32_t partition)
-{
-	struct kbroker_position all = { .partition = partition }, committed;
-
-	if (ioctl(scan->device, KBROKER_IOC_GET_POSITION, &all) ||
-	    kbroker_consumer_position(scan->consumer, partition, &committed))
-		return 0;
-	return MAX(all.high_watermark - committed.high_watermark, 0);
 }
 
 /* Finds the ends of a partition, and where its scan starts. */
@@ -305,7 +285,7 @@ static int place(struct scan *scan, struct part *part, int64_t patience_ms)
 					      from.value);
 	err = err ?: kbroker_consumer_position(scan->consumer, part->number, &at);
 	if (!err && at.log_end > at.high_watermark)
-		part->held = find_held(scan, part->number);
+		kb_held_count(&part->held, scan->query->topic, part->number, &at);
 	kbroker_consumer_unassign(scan->consumer, part->number);
 	if (err)
 		return err;
@@ -609,7 +589,7 @@ static void page_json(FILE *out, struct scan *scan)
 		add(&passed, llabs(next - part->start));
 		unknown += part->sent < part->count ? part->hits[part->sent].unknown :
 						      part->unknown;
-		add(&held, part->held);
+		add(&held, part->held.records);
 		add(&behind, beyond(part, part->start, !back));
 		if (!part->error || part->sent < part->count)
 			add(&remaining, beyond(part, next, back));
