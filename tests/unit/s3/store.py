@@ -322,6 +322,9 @@ def hidden_absence(server):
     refused("an empty page with a successor proves nothing", read("data", empty, denied), "^EACCES")
     refused("nor does a refused listing", read("none", denied), "^EACCES.* s3:ListBucket")
     refused("or one that fails", read("none", *[error(503, "SlowDown")] * 9), "^EIO.*SlowDown")
+    with Proxy(server, after_contact(denied)) as proxy:
+        done = run(*config(proxy.endpoint), "s3://bucket/f", "get", "data", len(DATA))
+    say(done.stdout == DATA, "an object that is created just after a refusal is read", done.stderr)
 
 
 def versions(server):

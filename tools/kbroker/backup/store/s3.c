@@ -282,22 +282,19 @@ static int stop_at_key(void *key, const char *listed, uint64_t, struct kb_listed
 /*
  * S3 admits that an object is missing only to a caller who may list it. Ceph does not count a
  * permission that is limited to a prefix for this, but a listing of the key shows the same.
+ * A listed object may be newer than the refusal, so it is requested once more.
  */
-static int check_refused_read(struct call *c, int refusal)
+static int check_refused_read(struct call *c, unsigned int attempts)
 {
 	char *key = kb_strdup(c->request.target + 1 + strlen(c->s3->conf.prefix));
-	char *cause = kb_strdup(kb_store_error());
 	int ret = s3_list(&c->s3->store, key, stop_at_key, key);
 
-	if (ret == -EEXIST) {
-		ret = kb_store_fail(refusal, "%s", cause);
-	} else {
-		c->refusal = KEY_ACCEPTED;
-		ret = ret ?: kb_store_fail(-ENOENT, "there is no such object");
-	}
-	free(cause);
 	free(key);
-	return ret;
+	c->refusal = KEY_ACCEPTED;
+	if (ret != -EEXIST)
+		return ret ?: kb_store_fail(-ENOENT, "there is no such object");
+	c->attempts = attempts;
+	return send_once(c);
 }
 
 /* A key that the server refuses may have a successor already. */
@@ -318,7 +315,7 @@ static int attempt(struct call *c)
 			c->attempts = 0;
 		ret = ret ?: send_once(c);
 		if (c->refusal == KEY_DENIED && !c->token && c->request.method[0] == 'G')
-			ret = check_refused_read(c, ret);
+			ret = check_refused_read(c, attempts);
 	} while (c->refusal != KEY_ACCEPTED && ++keys < KEYS_MAX &&
 		 kb_s3_credentials_refused(credentials, key, c->refusal == KEY_INVALID));
 	if (!ret)
