@@ -6,7 +6,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from device_lib import run, topic
+from device_lib import DIR, kbroker, run, topic
 from tap import equal, say
 from transform_lib import produce
 
@@ -125,6 +125,21 @@ def deleted():
     equal("--export keeps an offset whose records are gone", offsets("old"), SAVED)
 
 
+def offline():
+    kbroker("broker", "stop")
+    Path(f"{DIR}/a-1").rename(f"{DIR}/away")
+    kbroker("broker", "start", "--dir", DIR)
+    equal("--export has the offset of an offline partition", offsets("old"), SAVED)
+    for words in (("--from-group", "old"), ("-t", "a", "--to-offset", "1")):
+        refuses(f"{words[-2]} refuses that partition", reset("later", *words),
+                "a partition 1: it is offline")
+    refuses("so does --all-topics", reset("part", "--all-topics", "--to-latest"), "it is offline")
+    equal("the other partitions can be set",
+          reset("later", "--from-group", "old", "-t", "a:0").returncode, 0)
+    kbroker("topic", "delete", "b")
+    equal("the offsets of a deleted topic are left out", offsets("old"), "a,0,3\na,1,1\n")
+
+
 def main():
     for name, partitions in ("a", 3), ("b", 1):
         topic(name, partitions)
@@ -134,6 +149,7 @@ def main():
     durations()
     kills()
     deleted()
+    offline()
 
 
 run(main)

@@ -206,6 +206,23 @@ int kb_offset_plan_read(struct kb_offset_plan *plan, const char *path, const cha
 
 /* ---- groups ---- */
 
+static void ignore(const struct kb_nl_msg *, void *)
+{
+}
+
+/* A partition that is offline, or has no leader, has no known end either. */
+bool kb_offset_is_orphaned(struct kb_nl *nl, const struct kb_group_offset *at)
+{
+	struct nl_msg *msg;
+
+	if (at->end >= 0 || at->away)
+		return false;
+	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, 0);
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, at->topic);
+	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, at->partition);
+	return kb_nl_call(nl, msg, ignore, NULL) == -ENOENT;
+}
+
 int kb_offset_plan_copy(struct kb_offset_plan *plan, struct kb_nl *nl, const char *group)
 {
 	struct kb_groups groups;
@@ -215,8 +232,7 @@ int kb_offset_plan_copy(struct kb_offset_plan *plan, struct kb_nl *nl, const cha
 	for (size_t i = 0; !err && i < groups.list->count; i++) {
 		const struct kb_group_offset *at = &groups.list->offsets[i];
 
-		/* The offsets of a deleted topic cannot be set. */
-		if (at->committed >= 0 && (at->end >= 0 || at->away))
+		if (at->committed >= 0 && !kb_offset_is_orphaned(nl, at))
 			add(plan, at->topic, at->partition, at->committed);
 	}
 	kb_groups_free(&groups);

@@ -8,6 +8,8 @@
 
 #include "kernel/nl.h"
 
+struct kb_group_offset;
+
 /* Inside kbroker-serve, this variable says that the host's file arrives on standard input. */
 #define KB_PLAN_FILE_VARIABLE	"KBROKER_SERVE_OFFSETS_FILE"
 
@@ -37,6 +39,8 @@ struct kb_offset_plan {
 
 /* Loads the lines of @path, or of "-", that name @group or no group. */
 int kb_offset_plan_read(struct kb_offset_plan *plan, const char *path, const char *group);
+/* Returns whether the topic of @at was deleted, so that the offset cannot be set. */
+bool kb_offset_is_orphaned(struct kb_nl *nl, const struct kb_group_offset *at);
 /* Loads the committed offsets of @group. */
 int kb_offset_plan_copy(struct kb_offset_plan *plan, struct kb_nl *nl, const char *group);
 /* Returns -1 if @plan has no offset for the partition. */

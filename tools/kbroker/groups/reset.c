@@ -45,6 +45,8 @@ const struct kb_opt kb_group_reset_opts[] = {
 #define LEADER_MS	30000
 #define LEADER_STEP_MS	100
 
+#define NO_OFFSETS	"cannot find the offsets of %s partition %" PRId32 ": "
+
 /* BACK_FROM_END has no option here: see kb_group_set_start() */
 enum target {
 	TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, SHIFT_BY, TO_CURRENT, BY_DURATION, FROM_GROUP,
@@ -68,6 +70,7 @@ static const char *const target_opts[TARGETS] = {
  * @remote: this broker does not lead, so only the leader knows @start and @end
  * @follows: this broker has a replica, which may be behind
  * @leaderless: it is a partition of a cluster, and has no leader
+ * @offline: its log has failed or is not open here, and no other broker leads
  */
 struct place {
 	const char *topic;
@@ -79,6 +82,7 @@ struct place {
 	bool remote;
 	bool follows;
 	bool leaderless;
+	bool offline;
 };
 
 /**
@@ -130,6 +134,12 @@ static int read_start(struct reset *r, const char *option, const char *text)
 static bool has_plan(const struct reset *r)
 {
 	return r->target == FROM_GROUP || r->target == FROM_FILE;
+}
+
+/* A plain --export saves the committed offsets as they are, so it needs no log. */
+static bool needs_logs(const struct reset *r)
+{
+	return r->target != FROM_GROUP || kb_opt_has("from-group") || kb_opt_has("execute");
 }
 
 static int read_duration(struct reset *r)
@@ -199,18 +209,16 @@ static void add_topic(struct reset *r, const char *name)
 }
 
 /* the topics that the plan, or else the group, has offsets for */
-static int find_topics(struct reset *r)
+static int find_topics(struct kb_nl *nl, struct reset *r)
 {
 	const struct kb_group *group = r->now.count ? &r->now.list[0] : NULL;
 	size_t i;
 
 	for (i = 0; i < r->plan.count; i++)
 		add_topic(r, r->plan.list[i].topic);
-	for (i = 0; !has_plan(r) && group && i < group->count; i++) {
-		/* of a deleted topic nothing can be set */
-		if (group->offsets[i].end >= 0 || group->offsets[i].away)
+	for (i = 0; !has_plan(r) && group && i < group->count; i++)
+		if (!kb_offset_is_orphaned(nl, &group->offsets[i]))
 			add_topic(r, group->offsets[i].topic);
-	}
 	if (r->topics_count)
 		return KB_OK;
 	return kb_fail(ENOENT, "name the topic with --topic", "group %s has no committed offsets yet", r->group);
@@ -259,6 +267,8 @@ static void take_place(const struct kb_nl_msg *msg, void *arg)
 	place->remote = place->follows || state == KBROKER_PARTITION_STATE_REMOTE ||
 			(leader >= 0 && leader != finding->self);
 	place->leaderless = place->remote && leader < 0;
+	place->offline = !place->remote && (state == KBROKER_PARTITION_STATE_OFFLINE ||
+					    state == KBROKER_PARTITION_STATE_FAILED);
 	place->before = committed(r, place->topic, place->partition);
 }
 
@@ -327,7 +337,11 @@ static int find_places(struct kb_nl *nl, struct reset *r, const struct kb_group_
 		for (i = to = from; i < r->count; i++) {
 			if (only_new && r->places[i].before >= 0)
 				continue;
-			if (r->places[i].leaderless)
+			if (ret == KB_OK && r->places[i].offline && needs_logs(r))
+				return kb_fail(EIO, "'kbroker partition describe' shows the cause",
+					       NO_OFFSETS "it is offline", topic->name,
+					       r->places[i].partition);
+			if (r->places[i].leaderless && needs_logs(r))
 				leaderless = r->places[i].partition;
 			r->places[to++] = r->places[i];
 		}
@@ -336,8 +350,7 @@ static int find_places(struct kb_nl *nl, struct reset *r, const struct kb_group_
 			return ret;
 	} while (kb_mono_ms() < end && !kb_poll(NULL, 0, LEADER_STEP_MS));
 	return kb_fail(EHOSTUNREACH, "'kbroker cluster status' shows brokers that are down",
-		       "cannot find the offsets of %s partition %" PRId32 ": it has no leader",
-		       topic->name, leaderless);
+		       NO_OFFSETS "it has no leader", topic->name, leaderless);
 }
 
 /* like Kafka's tool: move an offset outside the log to the nearer end of it, with a warning */
@@ -404,9 +417,7 @@ static int choose(const struct reset *r, const struct kb_topic_dev *dev, struct 
 	default:
 		place->offset = place->end;
 	}
-	/* A plain --export saves the committed offsets as they are. */
-	if (ret == KB_OK &&
-	    (r->target != FROM_GROUP || kb_opt_has("from-group") || kb_opt_has("execute")))
+	if (ret == KB_OK && needs_logs(r))
 		clamp(r, place);
 	return ret;
 }
@@ -447,11 +458,13 @@ static int choose_all(struct reset *r)
 	size_t i;
 
 	for (i = 0; i < r->count && ret == KB_OK; i++) {
-		if ((r->target == TO_TIME || r->places[i].remote) && dev.topic != r->places[i].topic) {
+		bool asks = r->places[i].remote && needs_logs(r);
+
+		if ((r->target == TO_TIME || asks) && dev.topic != r->places[i].topic) {
 			kb_topic_dev_release(&dev);
 			ret = kb_topic_dev_find(r->places[i].topic, &dev);
 		}
-		if (ret == KB_OK && r->places[i].remote)
+		if (ret == KB_OK && asks)
 			ret = find_remote_ends(&dev, &r->places[i]);
 		if (ret == KB_OK)
 			ret = choose(r, &dev, &r->places[i]);
@@ -555,7 +568,7 @@ static int reset(struct kb_nl *nl, struct reset *r)
 			       "cannot create queue %s: a consumer group has that name", r->group);
 	if (kb_opt_has("dry-run") && r->now.count && r->now.list[0].members_count)
 		kb_warn("group %s has members: its offsets can be reset once all have left", r->group);
-	ret = r->topics_count ? KB_OK : find_topics(r);
+	ret = r->topics_count ? KB_OK : find_topics(nl, r);
 	for (i = 0; i < r->topics_count && ret == KB_OK; i++)
 		ret = find_places(nl, r, &r->topics[i], false);
 	if (ret == KB_OK)
