@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
 """kbroker topic copy: what the copy has, repeated runs, other topics, and interruptions."""
+import base64
 import json
 import os
 import signal
@@ -160,6 +161,38 @@ def trimmed(name):
     equal("and completes the copy", records("cut"), records(name))
 
 
+def emptied(name):
+    """The partition is empty during the first copy."""
+    runs = ("all",), ("part-of-all", "--from", "-1h")
+    for words in runs:
+        copy(name, *words)
+    put(name, b"deleted")
+    kbroker("partition", "delete-records", name, "--offset", "latest")
+    put(name, b"kept")
+    for words in runs:
+        ends(f"a gap at offset 0 is an error for the copy {words[0]}",
+             attempt("topic", "copy", name, *words), 1, "has deleted records")
+        equal("only once", (copy(name, *words), payloads(words[0])), (0, ["kept"]))
+
+
+def rights(name):
+    put(name, b"private")
+    tag = json.loads(kbroker("topic", "describe", name, "--json"))[0]["id"]
+    mark = f"mirror.source=copy:{base64.urlsafe_b64decode(tag + '==').hex()}:-1:00000000"
+    for option, value in ("owner", "7"), ("group", "7"), ("mode", "0666"):
+        kbroker("topic", "create", option, f"--{option}", value, "--config", mark)
+        ends(f"an unfinished copy with another {option} is refused",
+             attempt("topic", "copy", name, option), 1, "another owner, group or mode")
+        equal("and gets no record", records(option), [])
+    say("ACL" not in attempt("topic", "copy", name, "given").stderr, "ACLs need an authorizer")
+    kbroker("topic", "alter", "given", "--owner", "7")
+    equal("a finished copy may have a new owner", copy(name, "given"), 0)
+    kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")
+    ends("with one, the command warns", attempt("topic", "copy", name, "open"), 0,
+         "ACLs .* are not copied")
+    kbroker("broker", "alter", "--delete-config", "authorizer.class.name")
+
+
 def erasing(_):
     lag = "max.compaction.lag.ms"
     for name, own in (("unset", []), ("set", [f"{lag}={HOUR}"])):
@@ -176,4 +209,4 @@ def erasing(_):
         equal(f"the copy has its own {lag} ({name})", configs(f"of-{name}"), wanted)
 
 
-run_parts(whole, others, since, held, trimmed, erasing)
+run_parts(whole, others, since, held, trimmed, emptied, rights, erasing)

@@ -55,6 +55,7 @@ const struct kb_opt kb_copy_opts[] = {
  * @to_dev: the devices of @target
  * @from_ms: --from, or -1
  * @from_sum: the checksum of its text, by which a relative time is recognized
+ * @was_finished: an earlier run has copied all records that @source had
  * @records: the records that this run has written
  * @ends: the sum of the ends of the partitions that are done
  * @overtaken: a partition has lost records before they were copied
@@ -80,6 +81,7 @@ struct copy {
 	struct kb_topic_dev to_dev;
 	int64_t from_ms;
 	uint32_t from_sum;
+	bool was_finished;
 	int64_t records;
 	int64_t ends;
 	bool overtaken;
@@ -156,6 +158,17 @@ static bool is_copied(const struct kb_config *config)
 	return !config->is_default;
 }
 
+static void warn_of_acls(struct copy *c)
+{
+	char *authorizer = kb_config_value(&c->nl, NULL, "authorizer.class.name");
+
+	if (authorizer && *authorizer)
+		kb_warn_hint("see 'kbroker acl list'",
+			     "the ACLs of topic %s are not copied, so other clients may read %s",
+			     c->source->name, c->target.name);
+	free(authorizer);
+}
+
 static int create_target(struct copy *c)
 {
 	const struct kb_config_list *configs = &c->source->configs;
@@ -165,6 +178,7 @@ static int create_target(struct copy *c)
 	const struct kb_topic *made;
 	int ret;
 
+	warn_of_acls(c);
 	topic.name = c->target.name;
 	topic.configs = (struct kb_config_list){};
 	for (const struct kb_config *at = configs->list; at < configs->list + configs->count; at++)
@@ -240,6 +254,12 @@ static int adopt_target(struct copy *c, struct kb_topic *old)
 	if (!rest || sscanf(rest, "%" SCNd64 ":%" SCNx32, &from_ms, &sum) != 2)
 		return refuse_target(c, "choose a new name, or delete that topic first",
 				     "exists, and is not a copy of it");
+	/* The owner of any topic can give it the mark, but cannot write a note. */
+	c->was_finished = after_source(note, c->source);
+	if (!c->was_finished && (old->uid != c->source->uid || old->gid != c->source->gid ||
+				 old->mode != c->source->mode))
+		return refuse_target(c, "choose a new name, or delete that topic first",
+				     "is an unfinished copy with another owner, group or mode");
 	if (from_ms != c->from_ms && sum != c->from_sum)
 		return refuse_target(c, "repeat the first command, or copy to a new name",
 				     "was copied with another --from");
@@ -343,6 +363,7 @@ static int take_batch(void *arg, const struct kbr_batch *batch, void *data)
 /* The pass continues exactly at the end of the sink, so that it notices deleted records. */
 static int copy_batches(struct copy *c)
 {
+	bool was_empty = c->was_finished && !c->sink.end;
 	int err, unread;
 
 	c->pass = (struct kb_pass){ .next = c->sink.end ?: c->first, .take_batch = take_batch,
@@ -353,6 +374,8 @@ static int copy_batches(struct copy *c)
 	c->unwritable = false;
 	unread = kb_pass_run(&c->pass, &c->from_dev, c->source->id, c->partition);
 	c->overtaken |= c->pass.overtaken;
+	/* Records below a log start do not count if --from leaves out the ones after them, too. */
+	c->overtaken |= was_empty && c->pass.start > 0 && c->first <= c->pass.start;
 	c->first = MAX(c->first, c->pass.start);
 	if (c->unwritable)
 		return unread;
