@@ -6,7 +6,7 @@ import os
 import struct
 import subprocess
 
-from device_lib import DEV, RECORD, kbroker, open_, record, topic
+from device_lib import DEV, RECORD, kbroker, open_, record, topic, txn_begin, txn_commit
 from queue_lib import outcome, put, run_parts
 from tap import equal, say
 from transform_lib import drain, outputs, produce, stored, values
@@ -138,9 +138,34 @@ def broken(name):
     topic("unfixed")
     for _ in range(15):
         letter(name, b"a", *origin("unfixed"))
-    stops("a command that repairs nothing does not skip all letters",
-          redrive(name, "--skip", "--", "false"), 0, "repaired none")
-    equal("the rest can still be sent", redrive(name)[:2], (0, 6))
+    for script in "false", "sleep 0.2; false":
+        stops(f"a command that repairs nothing ends the run: {script}",
+              redrive(name, "--skip", "--", "sh", "-c", script), 0, "repaired none")
+    process = start(name, "--skip", "--", "sh", "-c",
+                    "[ -e /tmp/tried ] && sleep 20; touch /tmp/tried; false")
+    process.stderr.readline()
+    process.terminate()
+    process.communicate()
+    equal("and has skipped no letter, even if it was interrupted", redrive(name)[:2], (0, 15))
+
+
+def expired(name):
+    topic("late")
+    put(name, b"sent")
+    redrive(name, "--to", "late")
+    put(name, b"deleted")
+    kbroker("partition", "delete-records", name, "0", "--offset", "latest")
+    for count in 0, 1:
+        status, sent, said = redrive(name, "--to", "late")
+        equal(f"a run warns once of deleted letters, with {count} left",
+              (status, sent, said.count("retention has deleted")), (0, count, 1))
+        fd = open_(f"{DEV}/{name}/0", os.O_WRONLY, RECORD)
+        txn = txn_begin(fd)
+        os.write(fd, record(b"kept"))
+        txn_commit(txn)
+    redrive(name, "--to", "late")
+    kbroker("partition", "delete-records", name, "0", "--offset", "latest")
+    equal("but not of those that it has sent", redrive(name, "--to", "late"), (0, 0, ""))
 
 
 def repairs(name):
@@ -196,4 +221,4 @@ def kills(name):
           (20, [0, 0], [sent] * 2))
 
 
-run_parts(dialects, transforms, queues, backlog, strays, broken, repairs, kills)
+run_parts(dialects, transforms, queues, backlog, strays, broken, expired, repairs, kills)

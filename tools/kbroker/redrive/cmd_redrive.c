@@ -120,6 +120,12 @@ static void report_letter(const struct redrive *r, const struct kbroker_message 
 	free(hint);
 }
 
+/* Until the command has repaired a letter, its failures may be its own fault. */
+static bool is_in_doubt(const struct redrive *r)
+{
+	return r->skipping && !r->has_repaired;
+}
+
 /* Returns whether the group may pass @letter. */
 static bool take(struct redrive *r, const struct kbroker_message *letter)
 {
@@ -132,8 +138,11 @@ static bool take(struct redrive *r, const struct kbroker_message *letter)
 		return false;
 	skips = kb_opt_has("skip") && !kb_fault_ends_batch(&fault);
 	if (skips && r->member && !r->has_repaired && r->unrepaired >= UNREPAIRED_MAX) {
-		kb_warn("no more letters are skipped, because the command has repaired none");
-		skips = false;
+		kb_fail(EINVAL, "correct it, or move the group with 'kbroker group reset-offsets'",
+			"not skipping these letters, because the command has repaired none: %s",
+			fault.why);
+		r->is_stopped = true;
+		return false;
 	}
 	report_letter(r, letter, &fault, skips);
 	r->skipping += skips;
@@ -173,11 +182,10 @@ static int fail(const struct redrive *r, const char *what, int err)
 /* Returns 1, 0 or a negative errno. */
 static int poll_letter(struct redrive *r, struct kbroker_message *letter)
 {
-	int got = kbroker_member_poll(r->member, letter, POLL_MS);
+	int got = kbroker_member_poll(r->member, letter, is_in_doubt(r) ? BATCH_MS : POLL_MS);
 
 	if (got == -EPIPE)
-		kb_warn("retention has deleted letters of topic %s before they were redriven",
-			r->options.input);
+		kb_position_overtaken(&r->position);
 	return got == -EPIPE || got == -EINTR ? 0 : got;
 }
 
@@ -197,7 +205,7 @@ static int fill_batch(struct redrive *r, struct kbroker_message *letter)
 		    (letter->offset >= position->ends[partition] || !take(r, letter)))
 			r->unfinished[partition] = letter->offset;
 		if (r->is_stopped || kb_interrupted() || r->bytes >= BATCH_BYTES ||
-		    kb_mono_ms() >= until)
+		    (kb_mono_ms() >= until && !is_in_doubt(r)))
 			return 0;
 		got = poll_letter(r, letter);
 	} while (got > 0);
@@ -208,6 +216,8 @@ static int commit_batch(struct redrive *r, int transaction)
 {
 	int err = 0;
 
+	if (is_in_doubt(r) && (r->is_stopped || kb_interrupted()))
+		return KB_REFUSED;
 	for (int32_t i = 0; i < r->position.partitions && !err; i++)
 		if (r->unfinished[i] >= 0)
 			err = kbroker_member_rewind(r->member, i, r->unfinished[i]);
@@ -339,7 +349,7 @@ static int redrive(struct redrive *r, const struct kb_topic_dev *dev)
 
 	if (r->targets.to && !kb_targets_get(&r->targets, r->targets.to, &fault))
 		return kb_fail(EINVAL, NULL, "%s", fault.why);
-	if (kb_position_open(&r->position, r->targets.root))
+	if (kb_position_open(&r->position, dev, r->targets.root))
 		return KB_REFUSED;
 	kb_signals_catch();
 	if (kb_opt_has("dry-run"))
@@ -350,7 +360,7 @@ static int redrive(struct redrive *r, const struct kb_topic_dev *dev)
 	if (ret != KB_OK && kb_interrupted())
 		kb_fail(EINTR, HINT_AGAIN, "interrupted");
 	print_result(r);
-	return ret ?: kb_out_check();
+	return ret ?: kb_out_check() ?: kb_position_check_held(&r->position);
 }
 
 static int read_options(struct redrive *r, char **argv)

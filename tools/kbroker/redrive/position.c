@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The group of "topic redrive", and the ends of its topic; see position.h. */
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <kbroker/kbroker.h>
 
@@ -11,10 +15,14 @@
 #include "groups/letters.h"
 #include "redrive/position.h"
 
+/* How long the command waits for the transactions that are open at its start */
+#define HELD_MS		10000
+#define HELD_STEP_MS	100
+
 /* The groups of "group redrive" have a second colon, which no topic has. */
 void kb_position_init(struct kb_position *position, const char *topic)
 {
-	*position = (struct kb_position){ .topic = topic };
+	*position = (struct kb_position){ .topic = topic, .held = -1 };
 	if (snprintf(position->group, sizeof(position->group), KBR_REDRIVE_GROUP "%s", topic) >=
 	    (int)sizeof(position->group))
 		snprintf(position->group, sizeof(position->group), KBR_REDRIVE_GROUP "%.200s#%08x",
@@ -79,10 +87,58 @@ static int check_first_run(struct kb_position *position)
 	return found ? KB_REFUSED : KB_OK;
 }
 
-int kb_position_open(struct kb_position *position, const char *root)
+void kb_position_overtaken(struct kb_position *position)
+{
+	if (!position->is_overtaken)
+		kb_warn("retention has deleted letters of topic %s before they were redriven",
+			position->topic);
+	position->is_overtaken = true;
+}
+
+int kb_position_check_held(const struct kb_position *position)
+{
+	if (position->held < 0)
+		return KB_OK;
+	return kb_fail(EBUSY, "repeat the command when it has ended ('kbroker transaction list')",
+		       "an open transaction holds back letters in partition %" PRId32
+		       " of topic %s", position->held, position->topic);
+}
+
+/* The reader's end is the first offset of an open transaction, which can hide committed letters. */
+static int find_end(struct kb_position *position, const struct kb_topic_dev *dev,
+		    int32_t partition, int64_t deadline)
+{
+	struct kbroker_position at = { .partition = -1 };
+	int64_t *end = &position->ends[partition];
+	uint32_t all = KBROKER_READ_UNCOMMITTED;
+	int fd, err;
+
+	if (kb_partition_open(dev, partition, O_RDONLY | O_NONBLOCK, &fd))
+		return KB_REFUSED;
+	err = kb_partition_catch_up(dev, partition);
+	if (!err && (ioctl(fd, KBROKER_IOC_SET_ISOLATION, &all) ||
+		     ioctl(fd, KBROKER_IOC_GET_POSITION, &at)))
+		err = -errno;
+	close(fd);
+	do {
+		err = err ?: kb_read_end(position->reader, partition, end);
+	} while (!err && *end < at.high_watermark && kb_mono_ms() < deadline &&
+		 !kb_poll(NULL, 0, HELD_STEP_MS));
+	if (err)
+		return kb_fail_errno(-err, "cannot read topic %s", position->topic);
+	if (*end < at.high_watermark)
+		position->held = partition;
+	if (position->next[partition] && position->next[partition] < at.log_start)
+		kb_position_overtaken(position);
+	return KB_OK;
+}
+
+int kb_position_open(struct kb_position *position, const struct kb_topic_dev *dev,
+		     const char *root)
 {
 	struct kbroker_consumer_config config = KBROKER_CONSUMER_CONFIG_INIT;
 	struct kbroker_consumer *reader;
+	int64_t deadline;
 	int err, found;
 
 	config.mount = root;
@@ -97,12 +153,14 @@ int kb_position_open(struct kb_position *position, const char *root)
 	position->partitions = (int32_t)kbroker_consumer_partitions(reader);
 	position->next = kb_alloc(position->partitions * sizeof(*position->next));
 	position->ends = kb_alloc(position->partitions * sizeof(*position->ends));
-	for (int32_t i = 0; i < position->partitions && !err; i++)
-		err = kb_read_end(reader, i, &position->ends[i]);
-	if (err)
-		return kb_fail_errno(-err, "cannot read topic %s", position->topic);
 	found = load_offsets(position, position->group, position->next);
-	return found < 0 ? KB_REFUSED : found ? KB_OK : check_first_run(position);
+	if (found < 0 || (!found && check_first_run(position)))
+		return KB_REFUSED;
+	deadline = kb_mono_ms() + HELD_MS;
+	for (int32_t i = 0; i < position->partitions; i++)
+		if (find_end(position, dev, i, deadline))
+			return KB_REFUSED;
+	return KB_OK;
 }
 
 void kb_position_close(struct kb_position *position)

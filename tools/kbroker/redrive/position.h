@@ -9,6 +9,7 @@
 #include <kbroker/consumer.h>
 #include <linux/kbroker.h>
 
+#include "kernel/device.h"
 #include "kernel/nl.h"
 
 /**
@@ -19,7 +20,9 @@
  * @reader: reads the topic, apart from the group
  * @partitions: its partitions at the start
  * @next: the group's offset in each; 0 if it has none
- * @ends: the end of each at the start
+ * @ends: the end of each at the start, or the first offset of a transaction that stays open
+ * @held: a partition that has such a transaction, or -1
+ * @is_overtaken: letters were deleted before they were redriven
  */
 struct kb_position {
 	const char *topic;
@@ -29,13 +32,20 @@ struct kb_position {
 	int32_t partitions;
 	int64_t *next;
 	int64_t *ends;
+	int32_t held;
+	bool is_overtaken;
 };
 
 /* Sets &kb_position.group, which is all that needs no broker. */
 void kb_position_init(struct kb_position *position, const char *topic);
 /* Returns KB_OK or KB_REFUSED. Close @position in both cases. */
-int kb_position_open(struct kb_position *position, const char *root);
+int kb_position_open(struct kb_position *position, const struct kb_topic_dev *dev,
+		     const char *root);
 void kb_position_close(struct kb_position *position);
+/* Warns, once, that letters were deleted. */
+void kb_position_overtaken(struct kb_position *position);
+/* Returns KB_REFUSED if an open transaction may hide letters, otherwise KB_OK. */
+int kb_position_check_held(const struct kb_position *position);
 /* Returns 1 if the group has not passed all letters that are due, 0 if it has, or -1. */
 int kb_position_has_due(struct kb_position *position);
 /**
