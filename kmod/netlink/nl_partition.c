@@ -7,6 +7,7 @@
 #include "broker/partition_lag.h"
 #include "broker/partition_read.h"
 #include "broker/replica.h"
+#include "broker/replica_clean.h"
 #include "broker/replica_defer.h"
 #include "netlink/nl.h"
 #include "ops/delete_records.h"
@@ -190,6 +191,10 @@ static int kbr_nl_partition_put(struct sk_buff *skb, struct kbr_partition *part,
 		return -EMSGSIZE;
 	if (info.stats.cleaned > 0 &&
 	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_COMPACTED_END, info.stats.cleaned))
+		return -EMSGSIZE;
+	if (info.stats.cleaned > 0 && part->replicas &&
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_ALL_COMPACTED_END,
+			   kbr_replica_tombstones_below(part)))
 		return -EMSGSIZE;
 	if (info.stats.segments && info.stats.cleaning >= 0 &&
 	    kbr_nl_put_u32(skb, KBROKER_A_PARTITION_COMPACTION_PERCENT, info.stats.cleaning))

@@ -1667,6 +1667,13 @@ attribute-sets:
         doc: |
           Which objects in the remote storage have the records, as the service has
           reported to the leader; it can be empty. Absent in dumps.
+      -
+        name: all-compacted-end
+        type: s64
+        byte-order: big-endian
+        doc: |
+          The lowest compacted-end of all replicas. One that the current leader has
+          not heard from counts as 0. Only in a cluster, together with compacted-end.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -4558,6 +4565,7 @@ operations:
             - remote-lost-end
             - remote-start-unknown
             - remote-history
+            - all-compacted-end
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

@@ -368,7 +368,7 @@ OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error", "blocked",
             "uid-given", "unix-users", "unless-acls", "frozen", "shortage",
             "local-start", "remote-end", "remote-bytes", "remote-lag-bytes", "remote-lag-ms",
             "remote-state", "remote-lost-start", "remote-lost-end", "remote-start-unknown",
-            "remote-history",
+            "remote-history", "all-compacted-end",
             "txn-producer", "txn-offset", "txn-began-ms", "oldest-ms", "held-records",
             "stored-epoch", "diverged", "lacks-topics", "awaited", "lag",
             "stray", "pinned", "directory"}
