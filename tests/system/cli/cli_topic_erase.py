@@ -6,6 +6,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 from device_lib import DEV, RECORD, kbroker, open_, record, topic, txn_abort, txn_begin
 from queue_lib import run_parts
@@ -118,6 +119,14 @@ def obstacles(name):
         "the next run restores it, and erases the key")
 
 
+def future(name):
+    kbroker("topic", "alter", name, "--config", COMPACT)
+    fd = open_(f"{DEV}/{name}/0", os.O_WRONLY, RECORD)
+    os.write(fd, record(b"secret", b"ann", timestamp=int(time.time() + 1800) * 1000))
+    ends("a timestamp in the future is named as an obstacle", erase(name, "--timeout", "10s"), 1,
+         "(?s)still has values.*in the future")
+
+
 def rewritten(name):
     kbroker("topic", "alter", name, "--partitions", "2", "--config", COMPACT)
     write(name, 0, (b"ann", b"secret"))
@@ -128,4 +137,4 @@ def rewritten(name):
         "a value that arrives meanwhile fails the command", said)
 
 
-run_parts(usual, places, refusals, obstacles, rewritten)
+run_parts(usual, places, refusals, obstacles, future, rewritten)

@@ -4,7 +4,8 @@
  *
  * Only the partitions that have a key get its tombstone; records/strays.h says why. Compaction
  * leaves the active segment alone, so the tombstone is written again when it is old enough to
- * close its segment (hasten.h). The result is what a last pass over the whole topic finds.
+ * close its segment (hasten.h). The result is what a last pass over the whole topic finds, and
+ * in a cluster also how far the replicas say that they are compacted.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,8 +35,11 @@
 #define BY_COMPACTING	"add compact to cleanup.policy, which drops the older values of all keys"
 #define TIMEOUT_MS	(15 * 60 * 1000)
 #define LOOK_MS		250
-/* The longest pause between two looks of a broker at its checkpoint's age */
-#define UPKEEP_MS	5000
+/* A follower can miss the lower config, or get all tombstones together, and close no segment. */
+#define REWRITE_MS	10000
+#define OBSTACLES	"raise --timeout, unless an open transaction " \
+			"('kbroker transaction list') or a record with a timestamp in the future " \
+			"prevents compaction"
 
 const struct kb_opt kb_erase_opts[] = {
 	{ "key", 'k', "KEY", "the key whose values are removed; repeatable" },
@@ -44,6 +48,26 @@ const struct kb_opt kb_erase_opts[] = {
 	{ "no-wait", 0, NULL, "only write the tombstones, and leave the values to compaction" },
 	{ "timeout", 0, "TIME", "fail if the values are still there after this (default: 15m)" },
 	{ 0 }
+};
+
+/**
+ * struct partition - the progress in one partition
+ * @last: the offset of the last value that was found, or -1
+ * @tombstone: the offset by which each key has got a tombstone, or -1
+ * @replicas: the brokers that have a replica
+ * @missing: one of them that is not in sync, or -1
+ * @is_remote: this broker has none
+ * @compacted_end: all replicas are compacted below this offset, unless @is_remote
+ * @is_done: there is nothing more to wait for
+ */
+struct partition {
+	int64_t last;
+	int64_t tombstone;
+	struct kb_ids replicas;
+	int32_t missing;
+	bool is_remote;
+	int64_t compacted_end;
+	bool is_done;
 };
 
 /**
@@ -57,10 +81,10 @@ const struct kb_opt kb_erase_opts[] = {
  * @timeout_ms: --timeout
  * @replicated: other brokers have replicas of the topic
  * @due: for each partition and key, whether it gets a tombstone
- * @last: for each partition, the offset of the last value that was found, or -1
+ * @parts: the partitions
  * @values: the number of values that the current pass has found
  * @rewritten: one of these has arrived after the first pass
- * @hurried: --timeout has ended the wait for the other replicas
+ * @has_waited: the command has waited for compaction
  */
 struct erase {
 	struct kb_nl nl;
@@ -72,10 +96,10 @@ struct erase {
 	int64_t timeout_ms;
 	bool replicated;
 	bool *due;
-	int64_t *last;
+	struct partition *parts;
 	int64_t values;
 	bool rewritten;
-	bool hurried;
+	bool has_waited;
 };
 
 /* ---- which topics can lose a key ---- */
@@ -143,7 +167,7 @@ static int note_record(void *arg, const struct kb_rec *rec)
 	if (key >= 0 && (rec->value.data || e->replicated))
 		e->due[rec->partition * e->filter.keys_count + key] = true;
 	if (key >= 0 && rec->value.data) {
-		e->last[rec->partition] = rec->offset;
+		e->parts[rec->partition].last = rec->offset;
 		e->values++;
 	}
 	return 0;
@@ -154,7 +178,7 @@ static int count_record(void *arg, const struct kb_rec *rec)
 	struct erase *e = arg;
 
 	if (rec->value.data && find_key(e, rec) >= 0) {
-		e->rewritten |= rec->offset > e->last[rec->partition];
+		e->rewritten |= rec->offset > e->parts[rec->partition].last;
 		e->values++;
 	}
 	return 0;
@@ -164,7 +188,7 @@ static int find_last(void *arg, const struct kb_rec *rec)
 {
 	struct erase *e = arg;
 
-	e->values += rec->offset == e->last[rec->partition];
+	e->values += rec->offset == e->parts[rec->partition].last;
 	return 0;
 }
 
@@ -204,6 +228,16 @@ static bool is_due(const struct erase *e, int32_t partition)
 	return memchr(&e->due[partition * e->filter.keys_count], true, e->filter.keys_count);
 }
 
+static void take_delivery(void *error, const struct kbroker_delivery *delivery)
+{
+	struct partition *part = delivery->opaque;
+
+	if (delivery->error)
+		*(int *)error = delivery->error;
+	else if (part && part->tombstone < 0)
+		part->tombstone = delivery->offset;
+}
+
 static int write_tombstones(struct erase *e)
 {
 	struct kbroker_producer_config config = KBROKER_PRODUCER_CONFIG_INIT;
@@ -211,17 +245,25 @@ static int write_tombstones(struct erase *e)
 	struct kbroker_producer *producer = NULL;
 	size_t keys = e->filter.keys_count;
 	char *root = kb_device_root();
-	int err;
+	int err, refusal = 0;
 
 	config.mount = root;
+	config.delivered = take_delivery;
+	config.arg = &refusal;
 	err = kbroker_producer_open(&producer, e->topic->name, &config);
 	for (size_t i = 0; !err && i < e->topic->partitions * keys; i++) {
+		struct partition *part = &e->parts[i / keys];
+		bool is_last;
+
+		if (!e->due[i] || part->is_done)
+			continue;
+		is_last = !memchr(&e->due[i + 1], true, keys - 1 - i % keys);
 		tombstone.partition = i / keys;
 		tombstone.key = e->filter.keys[i % keys].data;
 		tombstone.key_len = e->filter.keys[i % keys].len;
-		err = e->due[i] ? kbroker_producer_send(producer, &tombstone, NULL) : 0;
+		err = kbroker_producer_send(producer, &tombstone, is_last ? part : NULL);
 	}
-	err = err ?: kbroker_producer_flush(producer, -1);
+	err = err ?: kbroker_producer_flush(producer, -1) ?: refusal;
 	kbroker_producer_close(producer);
 	free(root);
 	return err ? kb_fail_write(-err, "cannot write tombstones to topic %s", e->topic->name) :
@@ -233,76 +275,131 @@ static int pause_for(int64_t ms)
 	return kb_poll(NULL, 0, MAX(ms, 0)) ? interrupted() : KB_OK;
 }
 
-static void take_compacting(const struct kb_nl_msg *msg, void *compacted_end)
+static bool is_in_sync(const struct kb_nl_msg *msg, int32_t id)
 {
-	const struct nlattr *end = msg->attrs[KBROKER_A_PARTITION_COMPACTED_END];
+	const struct nlattr *attr;
+	int rem;
 
-	if (msg->attrs[KBROKER_A_PARTITION_COMPACTION_PERCENT])
-		*(int64_t *)compacted_end = end ? kb_attr_u64(end) : 0;
+	nla_for_each_attr(attr, msg->head, msg->len, rem)
+		if (nla_type(attr) == KBROKER_A_PARTITION_ISR && kb_attr_s32(attr) == id)
+			return true;
+	return false;
 }
 
-/* Readers lose a value a moment before the disk does, so the compaction must have ended, too. */
-static bool is_compacting(struct erase *e, int32_t partition)
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	struct partition *part = arg;
+	struct kb_ids *ids = &part->replicas;
+	const struct nlattr *attr;
+	int rem;
+
+	ids->count = 0;
+	part->missing = -1;
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_PARTITION_REPLICA ||
+		    ids->count == ARRAY_SIZE(ids->id))
+			continue;
+		ids->id[ids->count++] = kb_attr_s32(attr);
+		if (!is_in_sync(msg, kb_attr_s32(attr)))
+			part->missing = kb_attr_s32(attr);
+	}
+	part->is_remote = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) ==
+			  KBROKER_PARTITION_STATE_REMOTE;
+	attr = msg->attrs[ids->count > 1 ? KBROKER_A_PARTITION_ALL_COMPACTED_END :
+					   KBROKER_A_PARTITION_COMPACTED_END];
+	part->compacted_end = kb_attr_s64(attr);
+}
+
+static int look_at(struct erase *e, int32_t partition)
 {
 	struct nl_msg *msg = kb_request(&e->nl, KBROKER_CMD_PARTITION_GET, 0);
-	int64_t compacted_end = INT64_MAX;
+	struct partition *part = &e->parts[partition];
+	struct kb_pass pass = { .next = part->last, .end = part->last + 1,
+				.take_record = find_last };
+	int err;
 
 	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, e->topic->name);
 	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, partition);
-	kb_nl_call(&e->nl, msg, take_compacting, &compacted_end);
-	return compacted_end <= e->last[partition];
-}
-
-/* Compaction goes from the first record to the last, so only the last value is watched. */
-static int await_partition(struct erase *e, int32_t partition, int64_t deadline)
-{
-	struct kb_pass pass = { .next = e->last[partition], .end = e->last[partition] + 1,
-				.take_record = find_last };
-
-	while (e->last[partition] >= 0 && kb_mono_ms() < deadline) {
-		e->values = 0;
-		if (read_partition(e, partition, pass))
-			return KB_REFUSED;
-		if (!e->values && !is_compacting(e, partition))
-			break;
-		if (pause_for(LOOK_MS))
-			return KB_REFUSED;
+	err = kb_nl_call(&e->nl, msg, take_partition, part);
+	if (err)
+		return kb_nl_refused(&e->nl, err, NULL, "cannot watch topic %s", e->topic->name);
+	if (!part->is_remote) {
+		part->is_done = part->tombstone >= 0 && part->compacted_end > part->tombstone;
+		return KB_OK;
 	}
+	/* Compaction goes from the first record to the last, so only the last value is watched. */
+	e->values = 0;
+	if (part->last >= 0 && read_partition(e, partition, pass))
+		return KB_REFUSED;
+	part->is_done = !e->values;
 	return KB_OK;
 }
 
-/*
- * A broker does not show how far the others have compacted. So they get the time for a checkpoint
- * after the last tombstone at @written_ms, and for their cleaner's next round.
- */
-static int await_replicas(struct erase *e, int64_t written_ms, int64_t deadline)
+static int await_compaction(struct erase *e, int64_t deadline)
 {
-	int64_t round = kb_config_integer(&e->nl, NULL, "log.cleaner.backoff.ms", 0);
-	int64_t checkpoint = kb_config_integer(&e->nl, NULL,
-					       "log.flush.offset.checkpoint.interval.ms", 0);
-	int64_t until = written_ms + checkpoint + MIN(checkpoint, UPKEEP_MS) + round;
+	int64_t written_ms = kb_mono_ms();
 
-	until = MAX(until, kb_mono_ms()) + round + KB_HASTEN_LAG_MS;
-	e->hurried = until > deadline;
-	return pause_for(MIN(until, deadline) - kb_mono_ms());
+	for (;;) {
+		bool is_done = true;
+
+		for (int32_t i = 0; i < e->topic->partitions; i++) {
+			if (!is_due(e, i) || e->parts[i].is_done)
+				continue;
+			if (look_at(e, i))
+				return KB_REFUSED;
+			is_done &= e->parts[i].is_done;
+		}
+		if (is_done || kb_mono_ms() >= deadline)
+			return KB_OK;
+		if (e->replicated && kb_mono_ms() - written_ms >= REWRITE_MS) {
+			if (write_tombstones(e))
+				return KB_REFUSED;
+			written_ms = kb_mono_ms();
+		}
+		if (pause_for(LOOK_MS))
+			return KB_REFUSED;
+	}
 }
 
 static int compact(struct erase *e)
 {
-	int64_t deadline = kb_mono_ms() + e->timeout_ms, written_ms;
+	int64_t deadline = kb_mono_ms() + e->timeout_ms;
 	struct kb_hasten hasten = {};
 	int ret = kb_interrupted() ? interrupted() : kb_hasten_begin(&hasten, e->topic);
 
 	kb_note("waiting until topic %s is compacted", e->topic->name);
-	/* A follower may learn of the lower config too late for the first of these tombstones. */
-	for (int i = 0; ret == KB_OK && i <= e->replicated; i++)
-		ret = pause_for(KB_HASTEN_LAG_MS + LOOK_MS) ?: write_tombstones(e);
-	written_ms = kb_mono_ms();
-	for (int32_t i = 0; ret == KB_OK && i < e->topic->partitions; i++)
-		ret = await_partition(e, i, deadline);
-	if (ret == KB_OK && e->replicated)
-		ret = await_replicas(e, written_ms, deadline);
+	ret = ret ?: pause_for(KB_HASTEN_LAG_MS + LOOK_MS) ?: write_tombstones(e) ?:
+	      await_compaction(e, deadline);
+	e->has_waited = true;
 	return kb_hasten_end(&hasten) ?: ret;
+}
+
+/* The last pass reads only one replica. */
+static bool is_unverified(const struct partition *part)
+{
+	return part->replicas.count > 1 && (part->is_remote || !part->is_done);
+}
+
+static int refuse_unverified(const struct erase *e, int32_t partition)
+{
+	const struct partition *part = &e->parts[partition];
+	char *what = kb_asprintf("cannot verify partition %" PRId32 " of topic %s", partition,
+				 e->topic->name);
+	char ids[KB_IDS_TEXT];
+
+	if (part->is_remote)
+		kb_fail(EREMOTE, "repeat the command on one of those",
+			"%s: this node has no replica, but nodes %s do", what,
+			kb_ids_text(&part->replicas, ids));
+	else if (part->missing >= 0)
+		kb_fail(ETIMEDOUT, "repeat the command when it is back",
+			"%s: the replica on node %" PRId32 " is down or behind", what,
+			part->missing);
+	else
+		kb_fail(ETIMEDOUT, OBSTACLES, "%s: not all replicas have compacted it in time",
+			what);
+	free(what);
+	return KB_REFUSED;
 }
 
 /* ---- the command ---- */
@@ -328,6 +425,9 @@ static int report(struct erase *e, int64_t found)
 	struct kb_json js;
 	int ret;
 
+	list.replicas_are_clean = e->has_waited && !e->values;
+	for (int32_t i = 0; i < e->topic->partitions; i++)
+		list.replicas_are_clean &= !is_unverified(&e->parts[i]);
 	if (kb.json) {
 		print_json(e, &js, found);
 		list.js = &js;
@@ -351,18 +451,19 @@ static int report(struct erase *e, int64_t found)
 static int judge(const struct erase *e)
 {
 	const char *why = "", *hint = "the command without --check erases them";
+	int ret = KB_OK;
 
-	if (!e->values && e->hurried)
-		return kb_fail(ETIMEDOUT, "repeat the command with a longer --timeout",
-			       "the other replicas have not had the time to compact");
+	for (int32_t i = 0; !e->values && i < e->topic->partitions; i++)
+		if (is_unverified(&e->parts[i]))
+			ret = refuse_unverified(e, i);
 	if (!e->values || kb_opt_has("no-wait"))
-		return KB_OK;
+		return ret;
 	if (e->rewritten) {
 		why = ": a producer has written one of the keys again";
 		hint = "stop it, and repeat the command";
 	} else if (!kb_opt_has("check")) {
 		why = ": compaction has not reached them in time";
-		hint = "end an open transaction ('kbroker transaction list'), or raise --timeout";
+		hint = OBSTACLES;
 	}
 	return kb_fail(EBUSY, hint, "topic %s still has values%s", e->topic->name, why);
 }
@@ -371,13 +472,17 @@ static int erase_keys(struct erase *e)
 {
 	bool any = false;
 	int64_t found;
+	int err;
 
 	e->due = kb_alloc(e->topic->partitions * e->filter.keys_count * sizeof(*e->due));
-	e->last = kb_alloc(e->topic->partitions * sizeof(*e->last));
+	e->parts = kb_alloc(e->topic->partitions * sizeof(*e->parts));
 	for (int32_t i = 0; i < e->topic->partitions; i++)
-		e->last[i] = -1;
-	kb_nl_call(&e->nl, kb_replica_request(&e->nl, e->topic->name, -1), take_replicas,
-		   &e->replicated);
+		e->parts[i] = (struct partition){ .last = -1, .tombstone = -1 };
+	err = kb_nl_call(&e->nl, kb_replica_request(&e->nl, e->topic->name, -1), take_replicas,
+			 &e->replicated);
+	if (err)
+		return kb_nl_refused(&e->nl, err, NULL, "cannot list the replicas of topic %s",
+				     e->topic->name);
 	if (read_topic(e, note_record))
 		return KB_REFUSED;
 	found = e->values;
@@ -440,7 +545,7 @@ int kb_erase(int, char **argv)
 		kb_nl_close(&e.nl);
 	}
 	free(e.due);
-	free(e.last);
+	free(e.parts);
 	kb_config_list_free(&e.notes);
 	kb_catalog_free(&e.catalog);
 	kb_topic_dev_release(&e.dev);

@@ -77,7 +77,8 @@ static void take_replicas(const struct kb_nl_msg *msg, void *arg)
 		for (size_t j = 0; j < isr.count; j++)
 			kind = isr.id[j] == replicas.id[i] ? REPLICA : kind;
 		snprintf(name, sizeof(name), "%" PRId32, replicas.id[i]);
-		if (replicas.id[i] != search->self)
+		if (replicas.id[i] != search->self &&
+		    (kind == REPLICA_DOWN || !search->list->replicas_are_clean))
 			add(search, kind, name);
 	}
 }

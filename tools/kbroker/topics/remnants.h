@@ -13,6 +13,7 @@
  * @notes: the notes of notes.h
  * @topic: the topic of the record
  * @js: an open array that gets the places; NULL prints them as text
+ * @replicas_are_clean: the replicas that are in sync are known to have lost the record
  */
 struct kb_remnants {
 	struct kb_nl *nl;
@@ -20,6 +21,7 @@ struct kb_remnants {
 	const struct kb_config_list *notes;
 	const struct kb_topic *topic;
 	struct kb_json *js;
+	bool replicas_are_clean;
 };
 
 /** kb_remnants_print() - find and print the places; KB_OK or KB_REFUSED (reported) */
