@@ -492,9 +492,9 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "group.max.size", NULL, KBR_CONFIG_U32, BROKER(group_size_max), 1, INT_MAX, INT_MAX },
 	/*
 	 * The maximum memory for the members and offsets of all consumer groups. At the limit, new
-	 * members and commits for additional partitions are rejected. Members can use at most half
-	 * of it, and offsets at most seven eighths. A single client is rejected earlier, to leave
-	 * room for other clients.
+	 * members wait, and commits for additional partitions are rejected. Members can use at most
+	 * half of it, and offsets at most seven eighths. A single client is rejected earlier, to
+	 * leave room for other clients.
 	 * Kafka: has no such limit.
 	 */
 	{ "group.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(group_memory_max),

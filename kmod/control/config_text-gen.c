@@ -100,7 +100,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "group.max.size", KBR_CONFIG_TYPE_INT,
 	  "The maximum number of members in a consumer group. It is capped at 5000." },
 	{ "group.memory.max.bytes", KBR_CONFIG_TYPE_LONG,
-	  "The maximum memory for the members and offsets of all consumer groups. At the limit, new members and commits for additional partitions are rejected. Members can use at most half of it, and offsets at most seven eighths. A single client is rejected earlier, to leave room for other clients." },
+	  "The maximum memory for the members and offsets of all consumer groups. At the limit, new members wait, and commits for additional partitions are rejected. Members can use at most half of it, and offsets at most seven eighths. A single client is rejected earlier, to leave room for other clients." },
 	{ "group.min.session.timeout.ms", KBR_CONFIG_TYPE_INT,
 	  "The minimum session.timeout.ms that a member of a consumer group may request." },
 	{ "group.share.delivery.count.limit", KBR_CONFIG_TYPE_INT,

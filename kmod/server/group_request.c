@@ -248,5 +248,8 @@ struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct k
 				   uses ? kbr_request_holder(req) : KBR_HOLDER_NONE, code);
 	if (!group && *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
 		*code = missing;
+	/* A member waits until there is memory for its group. This error would make it give up. */
+	if (*code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED && missing == KBR_KAFKA_UNKNOWN_MEMBER_ID)
+		*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return group;
 }

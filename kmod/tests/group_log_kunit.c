@@ -489,9 +489,9 @@ static void kbr_gl_test_limits(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, &a, "t", 1, 1),
 			KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_join(&b, true));
-	KUNIT_EXPECT_EQ(test, b.code, KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	KUNIT_EXPECT_EQ(test, b.code, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_join(&b, false));
-	KUNIT_EXPECT_EQ(test, b.code, KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	KUNIT_EXPECT_EQ(test, b.code, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	KUNIT_EXPECT_EQ(test, kbr_gt_beat(&a), 0);
 	KUNIT_EXPECT_EQ(test, (int)kbr_gt_state(gt), (int)KBR_GROUP_STABLE);
 	WRITE_ONCE(config->group_memory_max, limit);
@@ -546,7 +546,7 @@ static void kbr_gl_test_crowd(struct kunit *test)
 			break;
 	}
 	KUNIT_EXPECT_GT(test, i, 10);
-	KUNIT_EXPECT_EQ(test, m.code, KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	KUNIT_EXPECT_EQ(test, m.code, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	other = kbr_group_find(gt->broker, &name, true, &code);
 	KUNIT_ASSERT_NOT_NULL(test, other);
 	kbr_group_commit(other, &nobody, &offset, 1, 0, &wait);
@@ -605,7 +605,6 @@ static void kbr_gl_test_no_memory(struct kunit *test)
 			break;
 		if (code)
 			KUNIT_EXPECT_TRUE_MSG(test, code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE ||
-					      code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED ||
 					      code == KBR_KAFKA_REBALANCE_IN_PROGRESS,
 					      "allocation %u: error %d", nth, code);
 		/* nobody is there, or soon nobody will be */

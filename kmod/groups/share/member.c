@@ -140,6 +140,7 @@ bool kbr_share_member_beat(struct kbr_group *group, const struct kbr_consumer_be
 			   struct kbr_group_wait *wait, kbr_consumer_tell tell, void *ctx)
 {
 	struct kbr_consumer_answer answer = { .member_id = beat->member_id, .epoch = beat->epoch };
+	bool passes;
 	s16 code;
 
 	mutex_lock(&group->lock);
@@ -153,10 +154,12 @@ bool kbr_share_member_beat(struct kbr_group *group, const struct kbr_consumer_be
 	/* Send an assignment only once the states of its partitions are on disk. */
 	if (code || answer.assigned)
 		code = kbr_share_log_finish_locked(group, code, wait);
+	/* A client must retry if the disk or the memory is full. The limit of members sets @why. */
+	passes = code == KBR_KAFKA_STORAGE_ERROR ||
+		 (code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED && !answer.why);
 	if (code)
 		answer = (struct kbr_consumer_answer) { .code = code, .why = answer.why ?: kbr_share_group_why(code) };
-	/* Clients give up after an error that Kafka's coordinator never returns. */
-	if (code == KBR_KAFKA_STORAGE_ERROR)
+	if (passes)
 		answer.code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	tell(ctx, &answer);
 	kbr_group_arm_locked(group, now);

@@ -46,6 +46,10 @@ def full_groups(c):
     for group in "wide", "new":
         equal(f"TxnOffsetCommit for a {group} group is retried, or aborts from version 4 on",
               [commit(version, group) for version in (3, 4)], [NOT_AVAILABLE, ABORTABLE])
+        equal(f"members of both protocols wait for a {group} group",
+              (c.join(group)["error"], c.consumer_heartbeat(group, "a", 0, ["t"], {})[0]),
+              (NOT_AVAILABLE,) * 2)
+    equal("so does a share consumer", ShareAdmin().beat("new", "a", 0, ["t"]).error, NOT_AVAILABLE)
     equal("the producer aborts", ask(c, END_TXN, 1, string("first") + who + b"\0"), 0)
     alter("group.memory.max.bytes=16777216")
     equal("with more memory, it commits and a member joins",

@@ -94,11 +94,11 @@ def loaded(greedy, other):
 def members(greedy, other):
     early = greedy.consumer_heartbeat("early", "member", 0, ["t"], {})
     count, error = until_refused(lambda: join(greedy))
-    say(error == GROUPS_FULL and count * len(BULK) > LIMIT / 8,
+    say(error == NOT_AVAILABLE and count * len(BULK) > LIMIT / 8,
         f"one client gets many members, and no more: {count}, then {error}")
     greedy.client_id = 20 * BULK
     equal("a member that it has cannot grow",
-          greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], GROUPS_FULL)
+          greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], NOT_AVAILABLE)
     greedy.client_id = other.client_id
     equal("but goes on", greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], 0)
     equal("another client joins", [join(other) for _ in range(2)], [0, 0])

@@ -18,6 +18,7 @@ from tap import equal, say
 from waits import comes_true
 
 NO_TOPIC, OTHER_PROTOCOL, NO_MEMBER, TOPIC_DENIED, GROUP_DENIED, INVALID, NOT_EMPTY, NO_GROUP, FULL, FENCED = 3, 23, 25, 29, 30, 42, 68, 69, 81, 110
+NOT_AVAILABLE = 15
 UNKNOWN = (-1, -1, 0)
 
 
@@ -162,8 +163,8 @@ def stored(c):
 def memory(c):
     set_broker("group.memory.max.bytes=1048576")
     name = next(name for name in map(str, range(1000)) if c.beat(name, "a", 0, ["many"]).error)
-    equal("a group without room is refused, and leaves nothing",
-          (c.beat(name, "a", 0, ["many"]).error, name in c.listed()), (FULL, False))
+    equal("a member of a group without room waits, and leaves nothing",
+          (c.beat(name, "a", 0, ["many"]).error, name in c.listed()), (NOT_AVAILABLE, False))
     for old in "0", "1":
         c.beat(old, "a", -1)
         c.delete(old)
