@@ -7,7 +7,8 @@
  * No two clients whose sessions last have the same partition, nobody commits for a partition that
  * was given to somebody else, and once the disturbances end, each partition has one owner.
  *
- * A failure prints its seed; consumer_seed=N runs only that seed.
+ * A failure prints its seed; consumer_seed=N runs only that seed. The broker draws the member ids,
+ * which order the assignment, so a seed can need dozens of runs to fail again.
  */
 #include <kunit/test.h>
 #include <linux/module.h>
@@ -118,6 +119,13 @@ static void kbr_cm_beat(struct kbr_cm *cm, struct kbr_cgt_client *c)
 		cm->heard[c - cm->clients] = cm->gt->now;
 }
 
+/* A client reports a change immediately. Otherwise its revocation could time out unnoticed. */
+static void kbr_cm_obey(struct kbr_cm *cm, struct kbr_cgt_client *c)
+{
+	if (kbr_cgt_settle(c) && c->epoch > 0)
+		kbr_cm_beat(cm, c);
+}
+
 /* It dies: a static one comes back as itself, another one as somebody else. */
 static void kbr_cm_kill(struct kbr_cm *cm, struct kbr_cgt_client *c)
 {
@@ -203,9 +211,7 @@ static void kbr_cm_step(struct kbr_cm *cm)
 	} else if (kbr_cm_once_in(cm, 4)) {
 		kbr_cm_commit(cm, c);
 	} else if (kbr_cm_once_in(cm, 2)) {
-		/* What it has given up it tells at once, as clients do. */
-		if (kbr_cgt_settle(c) && c->epoch > 0)
-			kbr_cm_beat(cm, c);
+		kbr_cm_obey(cm, c);
 	} else {
 		kbr_cm_beat(cm, c);
 	}
@@ -232,7 +238,7 @@ static void kbr_cm_settle(struct kbr_cm *cm)
 	for (round = 0; round < 100 && !kbr_cm_settled(cm) && !cm->failed; round++) {
 		for (i = 0; i < KBR_CM_CLIENTS; i++) {
 			kbr_cm_beat(cm, &cm->clients[i]);
-			kbr_cgt_settle(&cm->clients[i]);
+			kbr_cm_obey(cm, &cm->clients[i]);
 			kbr_cm_check_owners(cm);
 		}
 		kbr_gt_pass(cm->gt, 2000);
