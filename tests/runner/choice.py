@@ -2,6 +2,7 @@
 """Turns a command line into jobs."""
 import dataclasses
 import difflib
+import functools
 import os
 from argparse import Namespace
 from collections.abc import Iterator
@@ -91,12 +92,15 @@ class Chooser:
                         jobs.append(job)
         return jobs
 
+    @functools.cached_property
+    def all_jobs(self) -> list[Job]:
+        return self.choose(parse(["--tier", "long"]))
+
     def of_word(self, word: str, options: Namespace, environment: tuple[str, ...]) -> list[Job]:
         if word in self.rows and not options.on:
             return self.of_row(self.rows[word])
         if "@" in word:
-            jobs = self.choose(parse(["--tier", "long"]))
-            return [job for job in jobs if f"/tests/{job.name}".endswith(f"/{word}")]
+            return [job for job in self.all_jobs if f"/tests/{job.name}".endswith(f"/{word}")]
         path = next((Path(os.path.relpath(each.resolve(), TOP))
                      for each in (TOP / "tests" / word, Path(word), TOP / word) if each.exists()),
                     None)
