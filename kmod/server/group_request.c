@@ -7,6 +7,7 @@
  * answered for a generation that the member does not know yet.
  */
 #include <linux/slab.h>
+#include <linux/string.h>
 
 #include "groups/group_offsets.h"
 #include "groups/share/log.h"
@@ -199,14 +200,25 @@ static bool kbr_group_has_topic(struct kbr_group *group, const struct kbr_topic 
 	return has;
 }
 
+/* The tools choose the modes of these topics, so those show no intent to exclude clients. */
+static bool kbr_topic_has_notes(const struct kbr_topic *topic)
+{
+	static const char * const names[] = {
+		"__kbroker-topic-notes", "_transform_stops", "dlq.redriven",
+	};
+
+	return match_string(names, ARRAY_SIZE(names), topic->name) >= 0;
+}
+
 bool kbr_group_request_may_use_topics(const struct kbr_request *req, struct kbr_group *group)
 {
 	const struct kbr_client client = kbr_request_client(req);
 	unsigned int what = group ? KBR_MAY_CONSUME : KBR_MAY_CONSUME | KBR_MAY_PRODUCE;
 	struct kbr_topic *topic = client.default_user ? kbr_topic_next(client.broker, NULL) : NULL;
 
-	while (topic && (kbr_access_is_open(topic, what) ||
-			 (group && !kbr_group_has_topic(group, topic)))) {
+	while (topic &&
+	       (kbr_access_is_open(topic, what) ||
+		(group ? !kbr_group_has_topic(group, topic) : kbr_topic_has_notes(topic)))) {
 		topic = kbr_topic_walk_next(client.broker, topic);
 		cond_resched();
 	}

@@ -141,6 +141,12 @@ def without_user():
     client = Configs((HOST, OPEN))
     wait_for(lambda: not client.find("g")[0] and not client.committed("g", None)[0])
     default_rights(client)
+    kbroker("topic", "create", "original")
+    kbroker("topic", "copy", "original", "copy")
+    for name in "_transform_stops", "dlq.redriven":
+        kbroker("topic", "create", name, "--mode", "0644")
+    equal("the topics with the tools' notes do not keep a client from changing broker configs",
+          client.alter((BROKER, ""), SET, "num.partitions", "1"), 0)
     set_rights(client)
 
 
