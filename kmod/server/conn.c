@@ -205,20 +205,20 @@ static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *r
 }
 
 /* May @conn exceed queued.max.request.bytes, because its address holds little memory even with @more bytes? */
-static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
+static bool kbr_conn_is_small(const struct kbr_conn *conn, s64 more)
 {
 	const struct kbr_server *server = conn->server;
 	u64 max = kbr_server_bytes_max(server);
 
 	return kbr_client_memory_of(&server->holdings, conn->holder) + conn->unreported + more <
-	       max / KBR_MODEST_PART && kbr_conn_server_bytes(conn) < KBR_MODEST_SHARE * max;
+	       max / KBR_SMALL_PART && kbr_conn_server_bytes(conn) < KBR_SMALL_SHARE * max;
 }
 
 bool kbr_conn_may_grow(struct kbr_conn *conn)
 {
 	if (conn->peer_id >= 0 ||
 	    kbr_conn_server_bytes(conn) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
-	    kbr_conn_is_modest(conn, 0))
+	    kbr_conn_is_small(conn, 0))
 		return true;
 	kbr_server_sweep_soon(conn->server);
 	return kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
@@ -248,7 +248,7 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
 		max *= KBR_FRAME_SMALL_SHARE;
-	return kbr_conn_server_bytes(conn) >= max && !kbr_conn_is_modest(conn, conn->frame_len);
+	return kbr_conn_server_bytes(conn) >= max && !kbr_conn_is_small(conn, conn->frame_len);
 }
 
 /* Must the next frame wait for memory? If so, register @conn to be woken when memory is freed. */
@@ -650,7 +650,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	/* Charge before allocating, because many connections may grow their buffers at the same time. */
 	kbr_conn_charge(conn, room);
 	if (conn->frame_room && kbr_conn_cannot_grow(conn, room) &&
-	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room)) {
+	    !kbr_conn_is_small(conn, -(s64)conn->frame_room)) {
 		kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
 		err = -ENOBUFS;
 	} else {

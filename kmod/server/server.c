@@ -219,7 +219,8 @@ static void kbr_server_sweep(struct work_struct *work)
 		pr_warn("%s: closing %u TLS connections, because kbroker-tlsd has not been running for %u seconds\n",
 			server->broker->name, deserted, KBR_TLS_AWAY_MS / 1000);
 	/* Wake connections that wait for memory: queued.max.request.bytes may have grown, or a reserve is free. */
-	if (starved && atomic64_read(&server->bytes) < KBR_MODEST_SHARE * kbr_server_bytes_max(server))
+	if (starved &&
+	    atomic64_read(&server->bytes) < KBR_SMALL_SHARE * kbr_server_bytes_max(server))
 		kbr_server_feed(server);
 	kbr_server_sweep_later(server, starved);
 }

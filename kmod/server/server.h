@@ -37,12 +37,12 @@
  */
 #define KBR_STALL_MS	10000
 /*
- * A client is "modest" if its address holds less than 1/KBR_MODEST_PART of queued.max.request.bytes. Modest clients are
- * served until the broker's total reaches KBR_MODEST_SHARE times queued.max.request.bytes. Other clients must stop
- * earlier: at three times that config, or at twice that config plus one large frame or reply.
+ * A client is small if its address holds less than 1/KBR_SMALL_PART of queued.max.request.bytes.
+ * Small clients are served until the broker's total reaches KBR_SMALL_SHARE times that config.
+ * Others must stop earlier: at three times the config, or at twice plus one large frame or reply.
  */
-#define KBR_MODEST_PART		16
-#define KBR_MODEST_SHARE	4
+#define KBR_SMALL_PART		16
+#define KBR_SMALL_SHARE		4
 
 /**
  * struct kbr_strangers - the connections that have not authenticated yet ("strangers"); see listener.c

@@ -398,7 +398,7 @@ static void kbr_conn_test_reports(struct kunit *test)
 }
 
 /* One client holds three times the limit. Another at its address waits; one elsewhere is served. */
-static void kbr_conn_test_modest(struct kunit *test)
+static void kbr_conn_test_small_client(struct kunit *test)
 {
 	struct kbr_conn_test *ct = kbr_conn_test_begin(test, "queued.max.request.bytes", "2097152");
 
@@ -639,7 +639,7 @@ static struct kunit_case kbr_conn_test_cases[] = {
 	KUNIT_CASE(kbr_conn_test_parked),
 	KUNIT_CASE(kbr_conn_test_starved),
 	KUNIT_CASE(kbr_conn_test_reports),
-	KUNIT_CASE(kbr_conn_test_modest),
+	KUNIT_CASE(kbr_conn_test_small_client),
 	KUNIT_CASE(kbr_conn_test_trickle),
 	KUNIT_CASE(kbr_conn_test_half_closed),
 	KUNIT_CASE(kbr_conn_test_gone),

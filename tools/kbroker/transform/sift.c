@@ -61,7 +61,7 @@ static enum kb_sift_end halt(struct kb_sift *sift, const struct kb_lane *lane)
 }
 
 /* The suspects have all succeeded: the command was killed, or had too many records. */
-static enum kb_sift_end acquit(struct kb_sift *sift, const struct walk *walk)
+static enum kb_sift_end note_retry_succeeded(struct kb_sift *sift, const struct walk *walk)
 {
 	int64_t now = kb_mono_ms();
 
@@ -92,7 +92,7 @@ static enum kb_sift_end advance(struct kb_sift *sift, struct walk *walk,
 	walk->lane->done = slice->to;
 	walk->attempts = 0;
 	if (slice->to == walk->suspects)
-		return acquit(sift, walk);
+		return note_retry_succeeded(sift, walk);
 	if (slice->to > walk->suspects || (!is_slow(&walk->first) && !(++walk->streak % STREAK)))
 		walk->step = MIN(2 * walk->step, walk->lane->records.count);
 	return KB_SIFT_DONE;
@@ -123,8 +123,8 @@ static bool narrow(struct kb_sift *sift, struct walk *walk, const struct kb_slic
 }
 
 /* The next record of the lane fails by itself. */
-static enum kb_sift_end convict(struct kb_sift *sift, const struct kb_intake *intake,
-				struct walk *walk, struct kb_slice *slice)
+static enum kb_sift_end handle_bad_record(struct kb_sift *sift, const struct kb_intake *intake,
+					  struct walk *walk, struct kb_slice *slice)
 {
 	struct kb_lane *lane = walk->lane;
 
@@ -167,7 +167,9 @@ static enum kb_sift_end step(struct kb_sift *sift, const struct kb_intake *intak
 	/* Otherwise a record would be dropped or blamed, depending on the others in its batch. */
 	if (sift->fault.number == 1 && is_grep(sift->apply.runner.options->argv[0]))
 		return KB_SIFT_NO_MATCH;
-	return narrow(sift, walk, &slice) ? KB_SIFT_DONE : convict(sift, intake, walk, &slice);
+	if (narrow(sift, walk, &slice))
+		return KB_SIFT_DONE;
+	return handle_bad_record(sift, intake, walk, &slice);
 }
 
 /* Whether the rest of the batch is left for the next one. Time alone does not end a search. */
