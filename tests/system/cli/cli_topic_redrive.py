@@ -157,15 +157,19 @@ def expired(name):
     kbroker("partition", "delete-records", name, "0", "--offset", "latest")
     for count in 0, 1:
         status, sent, said = redrive(name, "--to", "late")
-        equal(f"a run warns once of deleted letters, with {count} left",
-              (status, sent, said.count("retention has deleted")), (0, count, 1))
+        equal(f"a run fails for deleted letters, with {count} left",
+              (status, sent, said.count("retention has deleted")), (1, count, 1))
         fd = open_(f"{DEV}/{name}/0", os.O_WRONLY, RECORD)
         txn = txn_begin(fd)
         os.write(fd, record(b"kept"))
         txn_commit(txn)
     redrive(name, "--to", "late")
     kbroker("partition", "delete-records", name, "0", "--offset", "latest")
-    equal("but not of those that it has sent", redrive(name, "--to", "late"), (0, 0, ""))
+    equal("but not for those that it has sent", redrive(name, "--to", "late"), (0, 0, ""))
+    put(name, b"deleted")
+    kbroker("partition", "delete-records", name, "0", "--offset", "latest")
+    kbroker(*redrive(name, "--to", "late")[2].split("'kbroker ")[1].split("'")[0].split())
+    equal("nor after the command of its hint", redrive(name, "--to", "late"), (0, 0, ""))
 
 
 def repairs(name):

@@ -184,8 +184,7 @@ static int poll_letter(struct redrive *r, struct kbroker_message *letter)
 {
 	int got = kbroker_member_poll(r->member, letter, is_in_doubt(r) ? BATCH_MS : POLL_MS);
 
-	if (got == -EPIPE)
-		kb_position_overtaken(&r->position);
+	r->position.is_overtaken |= got == -EPIPE;
 	return got == -EPIPE || got == -EINTR ? 0 : got;
 }
 
@@ -360,7 +359,7 @@ static int redrive(struct redrive *r, const struct kb_topic_dev *dev)
 	if (ret != KB_OK && kb_interrupted())
 		kb_fail(EINTR, HINT_AGAIN, "interrupted");
 	print_result(r);
-	return ret ?: kb_out_check() ?: kb_position_check_held(&r->position);
+	return ret ?: kb_out_check() ?: kb_position_check_complete(&r->position);
 }
 
 static int read_options(struct redrive *r, char **argv)

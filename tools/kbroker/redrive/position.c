@@ -87,18 +87,23 @@ static int check_first_run(struct kb_position *position)
 	return found ? KB_REFUSED : KB_OK;
 }
 
-void kb_position_overtaken(struct kb_position *position)
+static int refuse_overtaken(const struct kb_position *position)
 {
-	if (!position->is_overtaken)
-		kb_warn("retention has deleted letters of topic %s before they were redriven",
-			position->topic);
-	position->is_overtaken = true;
+	char *hint = kb_asprintf("if this repeats, run 'kbroker group reset-offsets %s %s'",
+				 position->group, "--all-topics --to-current");
+
+	kb_fail(EPIPE, hint, "retention has deleted letters of topic %s before they were redriven",
+		position->topic);
+	free(hint);
+	return KB_REFUSED;
 }
 
-int kb_position_check_held(const struct kb_position *position)
+int kb_position_check_complete(const struct kb_position *position)
 {
+	int ret = position->is_overtaken ? refuse_overtaken(position) : KB_OK;
+
 	if (position->held < 0)
-		return KB_OK;
+		return ret;
 	return kb_fail(EBUSY, "repeat the command when it has ended ('kbroker transaction list')",
 		       "an open transaction holds back letters in partition %" PRId32
 		       " of topic %s", position->held, position->topic);
@@ -129,7 +134,7 @@ static int find_end(struct kb_position *position, const struct kb_topic_dev *dev
 	if (*end < at.high_watermark)
 		position->held = partition;
 	if (position->next[partition] && position->next[partition] < at.log_start)
-		kb_position_overtaken(position);
+		position->is_overtaken = true;
 	return KB_OK;
 }
 

@@ -42,10 +42,8 @@ void kb_position_init(struct kb_position *position, const char *topic);
 int kb_position_open(struct kb_position *position, const struct kb_topic_dev *dev,
 		     const char *root);
 void kb_position_close(struct kb_position *position);
-/* Warns, once, that letters were deleted. */
-void kb_position_overtaken(struct kb_position *position);
-/* Returns KB_REFUSED if an open transaction may hide letters, otherwise KB_OK. */
-int kb_position_check_held(const struct kb_position *position);
+/* Returns KB_REFUSED if letters were deleted, or an open transaction may hide some; else KB_OK. */
+int kb_position_check_complete(const struct kb_position *position);
 /* Returns 1 if the group has not passed all letters that are due, 0 if it has, or -1. */
 int kb_position_has_due(struct kb_position *position);
 /**
