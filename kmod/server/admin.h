@@ -182,7 +182,7 @@ void kbr_features_put(struct kbr_request *req);
 /** kbr_admin_owner() - the owner for topics that this client creates: the Unix user and group that it acts as */
 struct kbr_owner kbr_admin_owner(const struct kbr_request *req);
 /**
- * kbr_admin_check_modes() - refuse a client without a login if the mode of any topic excludes it
+ * kbr_admin_check_modes() - refuse a client without a login if the mode of a topic excludes it
  *
  * A password or a broker's retention would let it read or delete that topic's records.
  * Return: 0, or a Kafka error and @why.

@@ -200,14 +200,12 @@ static bool kbr_group_has_topic(struct kbr_group *group, const struct kbr_topic 
 	return has;
 }
 
-/* The tools choose the modes of these topics, so those show no intent to exclude clients. */
+/* The tools give these modes to the topics of their notes, with no intent to exclude clients. */
 static bool kbr_topic_has_notes(const struct kbr_topic *topic)
 {
-	static const char * const names[] = {
-		"__kbroker-topic-notes", "_transform_stops", "dlq.redriven",
-	};
-
-	return match_string(names, ARRAY_SIZE(names), topic->name) >= 0;
+	if (!strcmp(topic->name, "_transform_stops") || !strcmp(topic->name, "dlq.redriven"))
+		return READ_ONCE(topic->mode) == 0644;
+	return !strcmp(topic->name, "__kbroker-topic-notes") && READ_ONCE(topic->mode) == 0600;
 }
 
 bool kbr_group_request_may_use_topics(const struct kbr_request *req, struct kbr_group *group)

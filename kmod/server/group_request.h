@@ -137,7 +137,7 @@ static inline bool kbr_group_request_may(const struct kbr_request *req, const st
 
 /**
  * kbr_group_request_may_use_topics() - do the modes let the client read the topics of @group?
- * @group: NULL asks for reading and writing all topics
+ * @group: NULL asks for reading and writing all topics, except the notes of the tools
  *
  * Only a client without a Unix user can administer groups and still be bound by modes.
  */

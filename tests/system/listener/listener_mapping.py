@@ -147,6 +147,10 @@ def without_user():
         kbroker("topic", "create", name, "--mode", "0644")
     equal("the topics with the tools' notes do not keep a client from changing broker configs",
           client.alter((BROKER, ""), SET, "num.partitions", "1"), 0)
+    kbroker("topic", "alter", "dlq.redriven", "--mode", "0600")
+    equal("unless one gets another mode",
+          client.alter((BROKER, ""), SET, "num.partitions", "1"), CLUSTER_DENIED)
+    kbroker("topic", "delete", "dlq.redriven", "--now")
     set_rights(client)
 
 
