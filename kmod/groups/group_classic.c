@@ -586,11 +586,14 @@ static s16 kbr_group_promise(struct kbr_group *group, const struct kbr_group_joi
 		return 0;
 	/* Store only the member id: the client's next JoinGroup repeats all other fields. */
 	member = kbr_group_member_alloc(group);
-	if (!member || !kbr_group_member_make_id(group, &member->id, &join->client_id) ||
-	    !kbr_group_members_fit(group)) {
+	if (!member || !kbr_group_member_make_id(group, &member->id, &join->client_id)) {
 		if (member)
 			kbr_group_member_put(member);
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	}
+	if (!kbr_group_members_fit(group)) {
+		kbr_group_member_put(member);
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
 	member->deadline = now + min(join->session_timeout_ms, KBR_GROUP_PROMISE_MS);
 	list_add_tail(&member->node, &group->promised);
@@ -672,21 +675,18 @@ static s16 kbr_group_join_known(struct kbr_group *group, struct kbr_group_member
 	bool same = kbr_group_member_same(member, join);
 	s16 code;
 
+	kbr_group_member_alive(member, now);
 	/* The previous JoinGroup response may have been lost, so repeat it without a rebalance. */
 	if (same && (group->state == KBR_GROUP_COMPLETING_REBALANCE ||
 		     (group->state == KBR_GROUP_STABLE && member != group->leader))) {
-		kbr_group_member_alive(member, now);
 		kbr_group_tell_join(group, member, tell, ctx);
 		*told = true;
 		return 0;
 	}
-	/* A member that is always refused must lose its session, and so its partitions. */
 	code = kbr_group_member_update(group, member, join);
-	if (code)
-		return code;
-	kbr_group_member_alive(member, now);
-	kbr_group_await_join(group, member, now, wait);
-	return 0;
+	if (!code)
+		kbr_group_await_join(group, member, now, wait);
+	return code;
 }
 
 /* Handle a JoinGroup for a group that uses the consumer group protocol. */
@@ -748,6 +748,8 @@ static s16 kbr_group_do_join(struct kbr_group *group, const struct kbr_group_joi
 		return kbr_group_join_static(group, member, join, now, wait);
 	if (group->members_count + (promise ? 0 : group->promised_count) >= kbr_group_size_max(group))
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	if (!promise && !kbr_group_admits_member(group))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (!promise && join->id_first && join->id.instance_id.len < 0)
 		code = kbr_group_promise(group, join, now, id);
 	if (code)
@@ -864,7 +866,9 @@ static s16 kbr_group_assign(struct kbr_group *group, const struct kbr_group_assi
 		cond_resched();
 	}
 	kvfree(shares);
-	if (!fits || kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL))
+	if (!fits)
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	if (kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	group->storing = group->seq;
 	kbr_group_wake_locked(group);

@@ -267,15 +267,19 @@ struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 	if (!member)
 		return NULL;
 	member->consumer = kbr_consumer_member_alloc(group, &member->id);
-	if (!member->consumer || !kbr_group_members_fit(group)) {
-		kbr_group_member_put(member);
-		return NULL;
-	}
+	if (!member->consumer)
+		goto out;
+	*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	if (!kbr_group_members_fit(group))
+		goto out;
 	*code = 0;
 	member->fresh = false;
 	list_add_tail(&member->node, &group->members);
 	group->members_count++;
 	return member;
+out:
+	kbr_group_member_put(member);
+	return NULL;
 }
 
 bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group_member *member,
@@ -546,10 +550,10 @@ s16 kbr_consumer_advance_locked(struct kbr_group *group, struct kbr_group_member
 {
 	int err = kbr_consumer_retarget_locked(group, changed);
 
-	/* At the memory limit, only new members wait. The others keep their targets. */
-	if (err == -EDQUOT && member->consumer->epoch > 0)
-		err = 0;
-	if (err || !kbr_consumer_reconcile(group, member, changed, owned, now))
+	/* At the memory limit, refuse only new members. The error would be fatal for existing ones. */
+	if (err == -EDQUOT && member->consumer->epoch <= 0)
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	if ((err && err != -EDQUOT) || !kbr_consumer_reconcile(group, member, changed, owned, now))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return 0;
 }
@@ -731,12 +735,12 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 	s16 code;
 
 	if (!kbr_consumer_texts_fit(group, member, beat))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (beat->names_count >= 0) {
 		names = kbr_consumer_names_make(group, beat->names, beat->names_count,
 						kbr_group_mem_size(ext->names));
 		if (!names)
-			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+			return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
 	code = kbr_consumer_subscribe_locked(group, member, names, &beat->regex, changed);
 	if (code)
@@ -799,60 +803,20 @@ static bool kbr_consumer_is_full(const struct kbr_consumer_beat *beat)
 		(beat->names_count >= 0 || beat->regex.len >= 0));
 }
 
-/* Apply a heartbeat to the member that sent it, and move the member toward its target. */
-static s16 kbr_consumer_apply(struct kbr_group *group, struct kbr_group_member *member,
-			      const struct kbr_consumer_beat *beat, struct list_head *found,
-			      s64 now, struct kbr_consumer_answer *answer)
-{
-	struct kbr_consumer_member *ext = member->consumer;
-	bool changed, join = beat->epoch == KBR_CONSUMER_JOIN;
-	struct kbr_consumer_regex *regex;
-	s16 code;
-
-	/* The client missed the response with its current epoch, so send the assignment again. */
-	if (beat->epoch != ext->epoch)
-		ext->told = false;
-	/* Force a new group to epoch 1, because epoch 0 in a heartbeat means "join". */
-	changed = !group->consumer->epoch;
-	code = kbr_consumer_update(group, member, beat, &changed);
-	if (code)
-		return code;
-	/* A member that is always refused cannot learn of a revocation, so its session must end. */
-	kbr_consumer_alive(member, beat->session_ms, now);
-	changed |= kbr_consumer_regexes_update_locked(group, found, now);
-	regex = kbr_consumer_regex_find(group->consumer, &beat->regex);
-	if (join && regex && regex->no_room && !regex->names) {
-		/* Refuse the heartbeat, but update the targets: other members' regexes may match new topics. */
-		kbr_consumer_retarget_locked(group, changed);
-		answer->why = "the topics that the expression matches do not fit in group.memory.max.bytes";
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	}
-	/* If the member missed its last epoch bump, do not bump again: only the previous epoch is accepted. */
-	if (!join && beat->epoch != ext->epoch)
-		kbr_consumer_retarget_locked(group, changed);
-	else
-		code = kbr_consumer_advance_locked(group, member, changed,
-						   beat->owned_known ? &beat->owned : NULL, now);
-	if (code)
-		return code;
-	if (kbr_consumer_flush_locked(group))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	answer->member_id = member->id;
-	answer->epoch = ext->epoch;
-	if (kbr_consumer_is_full(beat) || !ext->told)
-		answer->assigned = &ext->assigned;
-	ext->told = true;
-	return 0;
-}
-
 static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consumer_beat *beat,
 				struct list_head *found, s64 now,
 				struct kbr_consumer_answer *answer)
 {
-	bool join = beat->epoch == KBR_CONSUMER_JOIN;
+	bool changed = false, join = beat->epoch == KBR_CONSUMER_JOIN;
 	struct kbr_group_member *member = NULL;
+	struct kbr_consumer_regex *regex;
+	struct kbr_consumer_member *ext;
 	s16 code;
 
+	if (join && !kbr_group_member_find(&group->members, &beat->member_id) &&
+	    !kbr_group_member_find_instance(group, &beat->instance_id) &&
+	    !kbr_group_admits_member(group))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_consumer_enter(group, beat, now, &answer->why);
 	if (!code && !kbr_consumer_regex_fits_locked(group->consumer, &beat->regex)) {
 		answer->why = "the group's members have too many different regular expressions";
@@ -866,14 +830,53 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 		code = kbr_consumer_check_epoch(member, beat, &answer->why);
 	if (code)
 		return code;
-	code = kbr_consumer_apply(group, member, beat, found, now, answer);
-	/*
-	 * A member whose join fails must not stay. Its subscription could keep the others' targets
-	 * from fitting in memory, and a client that does not learn its id adds another member.
-	 */
-	if (code && join)
+	ext = member->consumer;
+	answer->member_id = member->id;
+	/* The client missed the response with its current epoch, so send the assignment again. */
+	if (beat->epoch != ext->epoch)
+		ext->told = false;
+	kbr_consumer_alive(member, beat->session_ms, now);
+	/* Force a new group to epoch 1, because epoch 0 in a heartbeat means "join". */
+	changed = !group->consumer->epoch;
+	code = kbr_consumer_update(group, member, beat, &changed);
+	if (code)
+		return code;
+	changed |= kbr_consumer_regexes_update_locked(group, found, now);
+	regex = kbr_consumer_regex_find(group->consumer, &beat->regex);
+	if (join && regex && regex->no_room && !regex->names) {
+		/* Refuse the heartbeat, but update the targets: other members' regexes may match new topics. */
+		kbr_consumer_retarget_locked(group, changed);
+		answer->why = "the topics that the expression matches do not fit in group.memory.max.bytes";
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	}
+	/* If the member missed its last epoch bump, do not bump again: only the previous epoch is accepted. */
+	if (!join && beat->epoch != ext->epoch)
+		kbr_consumer_retarget_locked(group, changed);
+	else
+		code = kbr_consumer_advance_locked(group, member, changed,
+						   beat->owned_known ? &beat->owned : NULL, now);
+	if (code)
+		return code;
+	if (kbr_consumer_flush_locked(group))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	answer->epoch = ext->epoch;
+	if (kbr_consumer_is_full(beat) || !ext->told)
+		answer->assigned = &ext->assigned;
+	ext->told = true;
+	return 0;
+}
+
+/* Remove a new member if the client will not learn its generated id: the client's retry adds a second member. */
+static void kbr_consumer_drop_untold(struct kbr_group *group, const struct kbr_consumer_beat *beat,
+				     struct kbr_consumer_answer *answer, s64 now)
+{
+	struct kbr_group_member *member = NULL;
+
+	if (!beat->member_id.len && beat->instance_id.len < 0)
+		member = kbr_group_member_find(&group->members, &answer->member_id);
+	answer->member_id = beat->member_id;
+	if (member)
 		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
-	return code;
 }
 
 /*
@@ -917,8 +920,10 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	kbr_group_tick_locked(group, now);
 	if (!answer.code)
 		answer.code = kbr_consumer_do_beat(group, beat, &found, now, &answer);
-	if (answer.code)
+	if (answer.code) {
+		kbr_consumer_drop_untold(group, beat, &answer, now);
 		answer.epoch = 0;
+	}
 	kbr_consumer_set_state_locked(group);
 	waits = !answer.code || kbr_consumer_confirm(group, &answer);
 	tell(ctx, &answer);

@@ -50,9 +50,8 @@ static s16 kbr_devset_add(struct kbr_group *group, struct kbr_devset *devset)
 	s16 code;
 
 	member = kbr_consumer_member_add_locked(group, &join, &code);
-	/* Unlike a client, a device does not wait for memory. */
 	if (!member)
-		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+		return code;
 	names = kbr_consumer_names_make(group, &topic, 1, KBR_GROUP_GRANTED);
 	code = names ? kbr_consumer_subscribe_locked(group, member, names, &regex, &changed) :
 		       KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;

@@ -138,7 +138,7 @@ s16 kbr_group_member_update(struct kbr_group *group, struct kbr_group_member *me
 		len += join->protocols[i].name.len + max(join->protocols[i].metadata.len, 0);
 	protocols = kbr_group_mem_alloc(group, len, kbr_group_mem_size(member->protocols));
 	if (!protocols)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	at = (char *)&protocols[join->protocols_count];
 	for (i = 0; i < join->protocols_count; i++) {
 		struct kbr_str name = join->protocols[i].name, meta = join->protocols[i].metadata;

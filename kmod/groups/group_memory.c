@@ -2,6 +2,7 @@
 /* The memory that groups may use; see group_memory.h. */
 #include <linux/minmax.h>
 #include <linux/overflow.h>
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
@@ -100,7 +101,7 @@ void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)
 	spin_unlock(&group->memory_lock);
 }
 
-bool kbr_group_members_fit(const struct kbr_group *group)
+static bool kbr_group_members_have_room(const struct kbr_group *group, s64 more)
 {
 	const struct kbr_groups *groups = group->groups;
 	s64 max = kbr_groups_max(groups) / 2, free = kbr_groups_free_bytes(groups);
@@ -109,10 +110,22 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 	if (group->loading)
 		return free >= 0 || kbr_group_note_shortage(group);
 	free = min(free, max - atomic64_read(&groups->member_bytes));
-	if (free >= 0 && kbr_client_memory_allows(&groups->member_holdings,
-						  READ_ONCE(group->holder), 0, free, max))
+	if (free >= more && kbr_client_memory_allows(&groups->member_holdings,
+						     READ_ONCE(group->holder), more, free, max))
 		return true;
 	return kbr_group_note_shortage(group);
+}
+
+bool kbr_group_members_fit(const struct kbr_group *group)
+{
+	return kbr_group_members_have_room(group, 0);
+}
+
+bool kbr_group_admits_member(const struct kbr_group *group)
+{
+	s64 reserve = kbr_groups_max(group->groups) / 256;
+
+	return kbr_group_members_have_room(group, max_t(s64, reserve, SZ_4K));
 }
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)

@@ -36,6 +36,13 @@ size_t kbr_group_mem_size(const void *mem);
 bool kbr_group_str_dup(struct kbr_group *group, struct kbr_str *to, const struct kbr_str *from);
 /** kbr_group_members_fit() - is member memory within its limit, counting allocations that skipped the check? */
 bool kbr_group_members_fit(const struct kbr_group *group);
+/**
+ * kbr_group_admits_member() - is a reserve free for a new member, and for others that grow?
+ *
+ * If not, the member retries, and the group stays as it is. A refusal in the middle of a join must
+ * be final instead, because each attempt would make the other members rebalance.
+ */
+bool kbr_group_admits_member(const struct kbr_group *group);
 /** kbr_group_members_may_grow() - would member memory stay within its limit with @bytes more? */
 bool kbr_group_members_may_grow(struct kbr_group *group, ssize_t bytes);
 

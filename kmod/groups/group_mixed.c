@@ -263,53 +263,17 @@ static s16 kbr_consumer_rejoin_static(struct kbr_group *group, struct kbr_group_
 	return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
-/* Apply a JoinGroup to the member that sent it, and move the member toward its target. */
-static s16 kbr_consumer_apply_join(struct kbr_group *group, struct kbr_group_member *member,
-				   const struct kbr_group_join *join,
-				   struct kbr_group_subscription *sub, s64 now)
-{
-	static const struct kbr_str no_regex = { .at = "", .len = 0 };
-	struct kbr_consumer_member *ext = member->consumer;
-	struct kbr_consumer_names *names;
-	struct kbr_group_parts owned;
-	bool changed = false;
-	LIST_HEAD(none);
-	s16 code;
-
-	code = kbr_group_member_update(group, member, join);
-	if (code)
-		return code;
-	/* Set @ext->classic only after the update has succeeded, because a classic member must have protocols. */
-	ext->classic = true;
-	ext->revoke_end = KBR_GROUP_NEVER;
-	names = kbr_consumer_names_get(group, &sub->names, sub->names_count,
-				       kbr_group_mem_size(ext->names));
-	if (!names)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	kbr_group_member_alive(member, now);
-	code = kbr_consumer_subscribe_locked(group, member, names, &no_regex, &changed);
-	if (code)
-		return code;
-	kbr_consumer_mark_locked(group, &ext->client_slot);
-	changed |= kbr_consumer_regexes_update_locked(group, &none, now);
-	/* A client that lists no owned partitions has revoked all of them before joining (eager rebalancing). */
-	if (kbr_consumer_get_parts(group, &sub->owned, sub->owned_count, 0, &owned))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	code = kbr_consumer_advance_locked(group, member, changed, &owned, now);
-	kbr_group_parts_free(&owned);
-	if (!code && kbr_consumer_flush_locked(group))
-		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	ext->join_end = KBR_GROUP_NEVER;
-	ext->sync_end = now + max(member->rebalance_timeout_ms, 0);
-	return code;
-}
-
 s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *member,
 			     const struct kbr_group_join *join, s64 now,
 			     struct kbr_group_member **joined)
 {
-	bool first = !member || join->id.member_id.len <= 0;
+	static const struct kbr_str no_regex = { .at = "", .len = 0 };
 	struct kbr_group_subscription sub;
+	struct kbr_consumer_names *names;
+	struct kbr_group_parts owned;
+	struct kbr_consumer_member *ext;
+	bool changed = false;
+	LIST_HEAD(none);
 	s16 code;
 
 	if (kbr_group_subscription_decode(&sub, &join->protocols[0].metadata))
@@ -321,10 +285,31 @@ s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *m
 	if (code)
 		return code;
 	*joined = member;
-	code = kbr_consumer_apply_join(group, member, join, &sub, now);
-	/* As with heartbeats, a member whose first join fails must not stay. */
-	if (code && first)
-		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
+	ext = member->consumer;
+	code = kbr_group_member_update(group, member, join);
+	if (code)
+		return code;
+	/* Set @ext->classic only after the update has succeeded, because a classic member must have protocols. */
+	ext->classic = true;
+	ext->revoke_end = KBR_GROUP_NEVER;
+	kbr_group_member_alive(member, now);
+	names = kbr_consumer_names_get(group, &sub.names, sub.names_count, kbr_group_mem_size(ext->names));
+	if (!names)
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	code = kbr_consumer_subscribe_locked(group, member, names, &no_regex, &changed);
+	if (code)
+		return code;
+	kbr_consumer_mark_locked(group, &ext->client_slot);
+	changed |= kbr_consumer_regexes_update_locked(group, &none, now);
+	/* A client that lists no owned partitions has revoked all of them before joining (eager rebalancing). */
+	if (kbr_consumer_get_parts(group, &sub.owned, sub.owned_count, 0, &owned))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	code = kbr_consumer_advance_locked(group, member, changed, &owned, now);
+	kbr_group_parts_free(&owned);
+	if (!code && kbr_consumer_flush_locked(group))
+		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	ext->join_end = KBR_GROUP_NEVER;
+	ext->sync_end = now + max(member->rebalance_timeout_ms, 0);
 	return code;
 }
 

@@ -4,6 +4,7 @@
  * members, epochs of commits, regular expressions, restarts, and groups that change their protocol.
  */
 #include <kunit/test.h>
+#include <linux/sizes.h>
 
 #include "tests/lib/consumer_test.h"
 #include "groups/group_classic.h"
@@ -408,7 +409,7 @@ static void kbr_cgt_test_regex_memory(struct kunit *test)
 	c.regex = "t.?";
 	c.epoch = 0;
 	WRITE_ONCE(gt->broker->config.group_memory_max, 2 * atomic64_read(&groups->member_bytes));
-	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
 	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
 	KUNIT_EXPECT_EQ(test, c.assigned, KBR_CGT_ALL);
@@ -428,30 +429,32 @@ static void kbr_cgt_test_regex_memory(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
-/* A joining member waits for memory outside the group, whichever of its parts does not fit. */
+/* A new member waits until it fits whole, and the group does not rebalance meanwhile. */
 static void kbr_cgt_join_without_room(struct kunit *test, bool classic)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_cgt_client a = { .gt = gt }, b = { .gt = gt, .id = "b" };
-	struct kbr_gt_member old = { .gt = gt, .reads = "t" };
+	struct kbr_gt_member a = { .gt = gt, .reads = "t" }, b = a;
 	s16 code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	struct kbr_cgt_client c = { .gt = gt };
 	s64 bytes, room;
 
-	kbr_cgt_quiet(test, &a, 1);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_rejoin(&a));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_sync(&a, NULL, 0) || kbr_gt_until(kbr_gt_synced(&a)));
 	bytes = atomic64_read(&gt->broker->groups->member_bytes);
 	for (room = 0; room < SZ_16K && code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE; room += 8) {
-		KUNIT_ASSERT_EQ(test, gt->group->members_count, 1);
-		KUNIT_ASSERT_EQ(test, kbr_cgt_beat(&a), 0);
-		KUNIT_ASSERT_EQ(test, a.assigned, KBR_CGT_ALL);
+		KUNIT_ASSERT_EQ(test, gt->group->members_count + gt->group->promised_count, 1);
+		KUNIT_ASSERT_EQ(test, kbr_gt_beat(&a), 0);
 		WRITE_ONCE(gt->broker->config.group_memory_max, 2 * (bytes + room));
 		if (classic)
-			KUNIT_ASSERT_TRUE(test, kbr_gt_join(&old, false) ||
-					  kbr_gt_until(kbr_gt_joined(&old)));
-		code = classic ? old.code : kbr_cgt_beat(&b);
+			KUNIT_ASSERT_TRUE(test, kbr_gt_join(&b, true));
+		code = classic ? b.code : kbr_cgt_beat(&c);
 	}
 	KUNIT_EXPECT_GT(test, room, 8);
-	KUNIT_EXPECT_EQ(test, code, 0);
+	KUNIT_EXPECT_EQ(test, code, classic ? KBR_KAFKA_MEMBER_ID_REQUIRED : 0);
+	if (classic)
+		KUNIT_EXPECT_FALSE(test, kbr_gt_join(&b, true));
 	KUNIT_EXPECT_EQ(test, gt->group->members_count, 2);
+	kbr_group_wait_drop(&b.wait);
 	kbr_gt_end(gt);
 }
 
@@ -459,24 +462,6 @@ static void kbr_cgt_test_join_memory(struct kunit *test)
 {
 	kbr_cgt_join_without_room(test, false);
 	kbr_cgt_join_without_room(test, true);
-}
-
-/* A member whose new subscription does not fit keeps its partitions only for one session. */
-static void kbr_cgt_test_growth_memory(struct kunit *test)
-{
-	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_cgt_client c = { .gt = gt };
-
-	kbr_cgt_quiet(test, &c, 1);
-	WRITE_ONCE(gt->broker->config.group_memory_max,
-		   2 * atomic64_read(&gt->broker->groups->member_bytes));
-	c.regex = "t.*";
-	c.full = true;
-	kbr_gt_pass(gt, KBR_CONSUMER_SESSION_MS - 1);
-	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
-	kbr_gt_pass(gt, 1);
-	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_UNKNOWN_MEMBER_ID);
-	kbr_gt_end(gt);
 }
 
 static struct kunit_case kbr_cgt_cases[] = {
@@ -493,7 +478,6 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_lost_answers),
 	KUNIT_CASE(kbr_cgt_test_regex_memory),
 	KUNIT_CASE(kbr_cgt_test_join_memory),
-	KUNIT_CASE(kbr_cgt_test_growth_memory),
 	{}
 };
 

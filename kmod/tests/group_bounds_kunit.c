@@ -48,8 +48,7 @@ static void kbr_gb_test_type(struct kunit *test)
 
 	KUNIT_ASSERT_NOT_NULL(test, type.at);
 	WRITE_ONCE(gt->broker->config.group_memory_max, type.len);
-	KUNIT_EXPECT_EQ(test, kbr_gb_join(gt, type, kbr_gt_str("")),
-			KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_EQ(test, kbr_gb_join(gt, type, kbr_gt_str("")), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
 	KUNIT_EXPECT_EQ(test, gt->group->bytes, before);
 	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
 	kbr_gt_pass(gt, KBR_GT_REBALANCE_MS);

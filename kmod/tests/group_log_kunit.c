@@ -513,9 +513,9 @@ static void kbr_gl_test_hoard(struct kunit *test)
 	struct kbr_gt_member m = { .gt = gt };
 	s32 i = 0;
 
-	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "wide", 300, NULL, NULL), 0);
-	WRITE_ONCE(gt->broker->config.group_memory_max, 1 << 15);
-	while (i < 300 && !kbr_gt_commit(gt, NULL, "wide", i, 1))
+	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "wide", 600, NULL, NULL), 0);
+	WRITE_ONCE(gt->broker->config.group_memory_max, 1 << 16);
+	while (i < 600 && !kbr_gt_commit(gt, NULL, "wide", i, 1))
 		i++;
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "wide", i, 1), KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE);
 	kbr_gt_stable(test, &m);
@@ -605,6 +605,7 @@ static void kbr_gl_test_no_memory(struct kunit *test)
 			break;
 		if (code)
 			KUNIT_EXPECT_TRUE_MSG(test, code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE ||
+					      code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED ||
 					      code == KBR_KAFKA_REBALANCE_IN_PROGRESS,
 					      "allocation %u: error %d", nth, code);
 		/* nobody is there, or soon nobody will be */

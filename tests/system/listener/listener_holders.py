@@ -98,7 +98,7 @@ def members(greedy, other):
         f"one client gets many members, and no more: {count}, then {error}")
     greedy.client_id = 20 * BULK
     equal("a member that it has cannot grow",
-          greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], NOT_AVAILABLE)
+          greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], GROUPS_FULL)
     greedy.client_id = other.client_id
     equal("but goes on", greedy.consumer_heartbeat("early", "member", early[1], ["t"], {})[0], 0)
     equal("another client joins", [join(other) for _ in range(2)], [0, 0])
