@@ -234,7 +234,6 @@ def faults(server):
     for name, fault, pattern in (
         ("a bucket that vanishes is not a missing object", error(404, "NoSuchBucket"), "^ENXIO"),
         ("nor is a web server's page", (404, b"<html>Not Found</html>", {}), "^EPROTO"),
-        ("nor a refusal", error(403, "AccessDenied"), "^EACCES.* s3:GetObject"),
         ("a full bucket is no missing permission", error(403, "AccessDenied", "Bucket size quota is reached"), "^EDQUOT"),
         ("a wrong region", error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>"), "set region = eu-west-1"),
         ("a redirect is not followed", error(301, "PermanentRedirect", x_amz_bucket_region="r2", Location="/bucket/f/data"), "region = r2"),
@@ -245,6 +244,9 @@ def faults(server):
         ("also with what XML forbids", error(400, "Odd", "\x1b[2J&#27;"), r"\(HTTP 400 Odd\)"),
     ):
         refused(name, through(after_contact(fault), "get", "data", len(DATA)), pattern)
+    denials = after_contact(error(403, "AccessDenied"), None, error(403, "AccessDenied"))
+    refused("a refusal that is repeated is not a missing object",
+            through(denials, "get", "data", len(DATA)), "^EACCES.* s3:GetObject")
     refused("a console in place of S3", through(lambda *_: (200, b"<html><p>Log in</p></html>", {}), "list", ""), "port of S3")
 
     def ahead(text):
