@@ -763,7 +763,9 @@ static void churner_main(void)
 			nl = n > 0 && n < BUF ? memchr(buf, '\n', n) : NULL;
 			if (nl && nl > buf && !value_check(buf, nl - buf, &id, &seq))
 				fail("%s shows %.40s", path, buf);
-			if (n < 0 && errno != EAGAIN && errno != EINTR && errno != ENODEV && errno != EIO)
+			/* P9: these topics lose records to retention and to "delete records". */
+			if (n < 0 && errno != EAGAIN && errno != EINTR && errno != ENODEV &&
+			    errno != EIO && errno != EPIPE)
 				fail("%s: %s", path, strerror(errno));
 		}
 		format = 1 - format;
