@@ -533,6 +533,21 @@ def is_compacted(nodes, history):
     return False
 
 
+def await_ends(readers):
+    """Wait while the readers advance: a slow run leaves hundreds of segments, each for a fetch."""
+    def have_ended():
+        return Worker.failures or all(len(reader.done) == len(PARTITIONS) for reader in readers)
+
+    def positions():
+        return [dict(reader.next) for reader in readers]
+
+    began, before = time.monotonic(), None
+    while not have_ended() and positions() != before:
+        before = positions()
+        comes_true(have_ended, 2 * TIMEOUT_MS / 1000)
+    print(f"# the readers took {time.monotonic() - began:.0f} s", flush=True)
+
+
 def check(nodes, history, writers, readers):
     write_ends(nodes[0])
     say(comes_true(lambda: is_compacted(nodes, history)), "compaction has removed records")
@@ -540,7 +555,7 @@ def check(nodes, history, writers, readers):
     last += [DeviceReader(f"a new device of node {node.id}", history, node) for node in nodes]
     for reader in last:
         reader.start()
-    wait_for(lambda: Worker.failures or all(len(reader.done) == len(PARTITIONS) for reader in readers + last), 2 * TIMEOUT_MS / 1000)
+    await_ends(readers + last)
     equal("no transaction stays open: all readers get to the end",
           [(reader.name, partition, reader.next[partition]) for reader in readers + last for partition in PARTITIONS
            if partition not in reader.done], [])
