@@ -541,10 +541,9 @@ def await_ends(readers):
     def positions():
         return [dict(reader.next) for reader in readers]
 
-    began, before = time.monotonic(), None
-    while not have_ended() and positions() != before:
+    began, before = time.monotonic(), positions()
+    while not comes_true(have_ended, 2 * TIMEOUT_MS / 1000) and positions() != before:
         before = positions()
-        comes_true(have_ended, 2 * TIMEOUT_MS / 1000)
     print(f"# the readers took {time.monotonic() - began:.0f} s", flush=True)
 
 
