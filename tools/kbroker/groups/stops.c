@@ -20,8 +20,8 @@
 /* A group that was put at the record after its note is not stopped. Clocks may differ by this. */
 #define SKEW_MS		60000
 /*
- * All findings about groups wait for the notes, so no more than this is read. Compaction keeps true
- * notes far below it. Each record counts with its bytes and RECORD_COST.
+ * kb_stops_mark() reads at most this many bytes, because it delays all findings about groups. It
+ * counts each record as its bytes plus RECORD_COST. Compaction keeps the topic far smaller.
  */
 #define READ_MAX	(32 << 20)
 #define RECORD_COST	128
