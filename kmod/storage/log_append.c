@@ -108,7 +108,7 @@ static noinline int kbr_append_expect_txns(struct kbr_log *log, struct kbr_log_a
 static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_append *append = a->append;
-	struct kbr_producer_hit hit;
+	struct kbr_producer_hit hit = {};
 	bool begun = false;
 	unsigned int i;
 	int err;

@@ -9,6 +9,10 @@
  * that a retry was stored: an unknown producer may begin at any sequence, so batch 2 may also have
  * overtaken the others.
  *
+ * A retry can also follow any number of later batches. While Kafka's Java producer waits for a
+ * silent former leader, it sends new batches to the successor. The original is then one of the last
+ * that the former leader has appended, so the search also tries the ends of earlier leader epochs.
+ *
  * A new replica copies only what is on its leader's disk. It would not know a producer whose
  * batches were all deleted or moved to remote storage, and would append a retry again. So it adopts
  * those producers from its leader.
@@ -21,6 +25,8 @@
 
 /* One search passes over this many bytes, since it blocks appends. */
 #define KBR_ORIGINAL_BYTES	(32 << 20)
+/* A late retry gets this many searches, each in an earlier leader epoch. */
+#define KBR_ORIGINAL_SEARCHES	3
 /* A smaller batch counts as this many bytes, which limits the number of headers. */
 #define KBR_ORIGINAL_BATCH_MIN	4096U
 
@@ -29,11 +35,16 @@ struct kbr_original_search {
 	struct kbr_batch batch;	/* the last header that was read */
 	s64 end;		/* the offsets from here on were searched */
 	s64 left;		/* bytes */
+	bool late;
 };
 
-static bool kbr_log_is_original(const struct kbr_batch *batch, const struct kbr_batch *retry)
+/* A producer that wrongly uses an old sequence again must get an error, or its records are lost. */
+static bool kbr_log_is_original(const struct kbr_original_search *search)
 {
-	return batch->producer_id == retry->producer_id &&
+	const struct kbr_batch *batch = &search->batch, *retry = search->retry;
+
+	return (!search->late || batch->base_timestamp == retry->base_timestamp) &&
+	       batch->producer_id == retry->producer_id &&
 	       batch->producer_epoch == retry->producer_epoch &&
 	       batch->base_sequence == retry->base_sequence &&
 	       batch->last_offset_delta == retry->last_offset_delta;
@@ -54,7 +65,7 @@ static int kbr_log_search_original(struct kbr_log *log, struct kbr_segment *seg,
 	search->end = from;
 	while (next < end && search->left > 0) {
 		ret = kbr_segment_locate(log, seg, files, next, seg->size, &pos, batch);
-		if (ret <= 0 || kbr_log_is_original(batch, search->retry))
+		if (ret <= 0 || kbr_log_is_original(search))
 			break;
 		ret = 0;
 		search->end = min(search->end, batch->base_offset);
@@ -67,29 +78,47 @@ static int kbr_log_search_original(struct kbr_log *log, struct kbr_segment *seg,
 	return ret == -EBADMSG ? 0 : ret;
 }
 
-int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
-				 struct kbr_producer_hit *hit)
+/* Segments can only be read forwards, so search ever larger ranges, the nearest first. */
+static int kbr_log_search_back(struct kbr_log *log, s64 first, struct kbr_original_search *search)
 {
-	struct kbr_original_search search = {
-		.retry = retry,
-		.end = hit->last_offset + 1,
-		.left = KBR_ORIGINAL_BYTES,
-	};
 	struct kbr_segment *seg;
 	s64 span = 1, from, next;
 	int ret = 0;
 
-	lockdep_assert_held(&log->lock);
-	/* Segments can only be read forwards, so search ever larger ranges, the nearest first. */
-	while (!ret && search.end > hit->base_offset && search.left > 0) {
-		seg = kbr_log_segment_get(log, search.end - 1, &next);
+	while (!ret && search->end > first && search->left > 0) {
+		seg = kbr_log_segment_get(log, search->end - 1, &next);
 		if (!seg)
 			break;
-		from = max3(search.end - span, seg->base, hit->base_offset);
-		ret = kbr_log_search_original(log, seg, from, &search);
+		from = max3(search->end - span, seg->base, first);
+		ret = kbr_log_search_original(log, seg, from, search);
 		kbr_segment_put(seg);
-		search.left -= KBR_ORIGINAL_BATCH_MIN;
+		search->left -= KBR_ORIGINAL_BATCH_MIN;
 		span = min_t(s64, 2 * span, S32_MAX);
+	}
+	return ret;
+}
+
+int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
+				 struct kbr_producer_hit *hit)
+{
+	struct kbr_original_search search = { .retry = retry, .late = hit->late };
+	s64 end = hit->last_offset + 1;
+	int i, ret = 0;
+	s32 epoch;
+
+	lockdep_assert_held(&log->lock);
+	for (i = 0; !ret && i < KBR_ORIGINAL_SEARCHES; i++) {
+		/* An append with many retries begins no search beyond the budget of one. */
+		if (hit->searched >= KBR_ORIGINAL_SEARCHES * KBR_ORIGINAL_BYTES)
+			break;
+		search.end = end;
+		search.left = KBR_ORIGINAL_BYTES;
+		ret = kbr_log_search_back(log, hit->base_offset, &search);
+		hit->searched += KBR_ORIGINAL_BYTES - max(search.left, 0LL);
+		epoch = kbr_log_epoch_at(log, end - 1);
+		if (!hit->late || epoch <= 0)
+			break;
+		kbr_log_epoch_end(log, epoch - 1, &epoch, &end);
 	}
 	if (ret <= 0)
 		return ret ?: -EILSEQ;

@@ -357,14 +357,14 @@ static s32 kbr_producer_next_sequence(s32 sequence)
 	return ((u32)sequence + 1) & S32_MAX;
 }
 
-/* Could @batch be one of the last five, although it precedes the remembered ones? */
+/* Could the log have the original of @batch, which precedes the remembered batches? */
 static bool kbr_producer_may_lack(const struct kbr_producer *prod, const struct kbr_batch *batch,
 				  struct kbr_producer_hit *hit)
 {
 	const struct kbr_producer_batch *oldest = &prod->batch[0];
 	u32 distance = (u32)oldest->last_sequence - kbr_producer_last_sequence(batch);
 
-	if (!prod->partial || !prod->count || prod->count == KBR_PRODUCER_BATCHES)
+	if (!prod->count)
 		return false;
 	/* Since sequences wrap, half of them count as earlier, and half as later. */
 	distance &= S32_MAX;
@@ -373,6 +373,7 @@ static bool kbr_producer_may_lack(const struct kbr_producer *prod, const struct 
 	/* Each sequence in between has taken an offset. */
 	hit->last_offset = oldest->last_offset - distance;
 	hit->base_offset = prod->txn ? prod->txn->first : 0;
+	hit->late = !prod->partial || prod->count == KBR_PRODUCER_BATCHES;
 	return hit->last_offset - batch->last_offset_delta >= hit->base_offset;
 }
 

@@ -12,8 +12,8 @@
  * an id that has had a transaction takes no other batches, and transactional batches and markers
  * ignore the epoch and the sequence that other batches have left.
  *
- * A snapshot has only the last batch of each producer. The table then knows that it lacks some of
- * the five, and log_producers.c looks for a retry's original in the log.
+ * A snapshot has only the last batch of each producer, and a retry can also come after more than
+ * five later batches. log_producers.c then looks for its original in the log.
  *
  * The table keeps these invariants:
  *
@@ -35,17 +35,23 @@ struct kbr_producer_table;
 struct kbr_txn_marker;
 struct kbr_txn_open;
 
-/* Batches remembered for each producer; clients keep at most this many in flight. */
+/* Batches remembered for each producer; clients keep at most this many in flight to one leader. */
 #define KBR_PRODUCER_BATCHES	5
 
-/** struct kbr_producer_hit - the offsets and timestamp of the original of a duplicate batch */
+/**
+ * struct kbr_producer_hit - the offsets and timestamp of the original of a duplicate batch
+ * @searched: bytes that the append has searched for originals so far
+ * @late: with KBR_PRODUCER_EARLIER: the table knows that the batch is none of the last five
+ */
 struct kbr_producer_hit {
 	s64 base_offset;
 	s64 last_offset;
 	s64 timestamp;
+	s64 searched;
+	bool late;
 };
 
-/* kbr_producer_check(): the batch precedes the remembered ones, and may be one of the last five. */
+/* kbr_producer_check(): the batch precedes the remembered ones, and the log may have it. */
 #define KBR_PRODUCER_EARLIER	2
 
 /* For tests: overrides the limit on the number of producers, which is normally derived from the RAM size */

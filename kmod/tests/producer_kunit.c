@@ -114,8 +114,9 @@ static void producer_window(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, hit.last_offset, 10LL * i + 9);
 		KUNIT_EXPECT_EQ(test, hit.timestamp, 5000LL + 10 * i);
 	}
-	/* the sixth last is forgotten, and half a batch is no repeat */
-	KUNIT_EXPECT_EQ(test, producer_try(t, 7, 0, 0, 10, &hit), -EILSEQ);
+	/* the sixth last is left to the log, and half a batch is no repeat */
+	KUNIT_EXPECT_EQ(test, producer_try(t, 7, 0, 0, 10, &hit), KBR_PRODUCER_EARLIER);
+	KUNIT_EXPECT_EQ(test, hit.last_offset, 9);
 	KUNIT_EXPECT_EQ(test, producer_try(t, 7, 0, 50, 5, &hit), -EILSEQ);
 }
 
@@ -325,6 +326,39 @@ static void producer_retry_far(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 10, &append), -EILSEQ);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 8, &append), -EILSEQ);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 9004);
+	fix_free(fix);
+}
+
+/* A retry gets its offset although two later leaders have taken many batches meanwhile. */
+static void producer_retry_late(struct kunit *test)
+{
+	const struct fix_batch other = { .records = 2, .timestamp = 1001, .producer_id = 7 };
+	s64 offsets[KBR_PRODUCER_BATCHES], later[KBR_PRODUCER_BATCHES], end;
+	struct fix *fix = producer_log(test, 1 << 20);
+	struct kbr_append append = {};
+	int i, n;
+
+	producer_send_five(test, fix, 0, 3, offsets);
+	for (i = 1; i <= 2; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 2 * i), 0);
+		for (n = 0; n < 9000; n++)
+			KUNIT_ASSERT_GE(test, fix_append_one(fix, 1, 10, 1000), 0);
+		producer_send_five(test, fix, 10 * i, 0, later);
+	}
+	end = kbr_log_end(&fix->log);
+	for (i = 0; i < KBR_PRODUCER_BATCHES; i++)
+		KUNIT_EXPECT_EQ(test, producer_send(fix, 2 * i, &append), offsets[i]);
+	/* The retries of one append share a budget. */
+	fix_reset(fix);
+	for (i = 0; i < 2; i++)
+		KUNIT_ASSERT_TRUE(test, fix_add(fix, &(struct fix_batch){
+			.records = 2, .timestamp = 1000, .producer_id = 7, .sequence = 2 * i }));
+	KUNIT_EXPECT_EQ(test, fix_append(fix, &append), -EILSEQ);
+	/* Other records with an old sequence are no retry. */
+	fix_reset(fix);
+	KUNIT_ASSERT_TRUE(test, fix_add(fix, &other));
+	KUNIT_EXPECT_EQ(test, fix_append(fix, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), end);
 	fix_free(fix);
 }
 
@@ -574,6 +608,7 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_retry_after_load),
 	KUNIT_CASE(producer_retry_removed),
 	KUNIT_CASE(producer_retry_far),
+	KUNIT_CASE(producer_retry_late),
 	KUNIT_CASE(producer_overtaken),
 	KUNIT_CASE(producer_all),
 	KUNIT_CASE(producer_idle_transactions),

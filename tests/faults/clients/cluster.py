@@ -70,11 +70,11 @@ class Cluster:
             node.launcher.crash()
             self.keep_logs(node)
 
-    def is_in_sync(self, node):
+    def is_in_sync(self, node, count=3):
         if node.launcher.process.poll() is not None:
             raise RuntimeError(f"{node.name} has ended by itself")
         with contextlib.suppress(subprocess.CalledProcessError):
-            return all(len(partition["isrs"]) == len(partition["replicas"]) == len(self.nodes)
+            return all(len(partition["isrs"]) == count and len(partition["replicas"]) == 3
                        for topic in json.loads(node.kcat("-LJ"))["topics"]
                        for partition in topic["partitions"])
         return False
@@ -137,6 +137,22 @@ def lost_responses(cluster, random, _):
     cluster.start_in_turn(random)
 
 
+def late_retries(cluster, random, _):
+    """A former leader stays silent, so the clients retry its batches after many newer ones."""
+    late, other, witness = cluster.shuffled(random)
+    tell(f"the clients get no responses from {late.name}")
+    with cluster.dropping([(late, CLIENTS)]):
+        time.sleep(2)
+        cluster.crash([late])
+        wait_for(lambda: cluster.is_in_sync(witness, 2), PATIENCE, 0.3)
+        # The clients ask for the new leaders only when a connection ends.
+        cluster.crash([other])
+        cluster.start(other)
+        other.ready()
+        time.sleep(10)
+    cluster.start(late)
+
+
 def cut(cluster, random, longest):
     node = random.choice(cluster.nodes)
     tell(f"{node.name} is cut off from the other nodes and from the clients")
@@ -154,5 +170,6 @@ def split(cluster, random, longest):
 
 
 FAULTS = {fault.__name__.replace("_", "-"): fault for fault in (
-    rolling_restart, full_restart, crash_of_one, crash_of_all, lost_responses, cut, split)}
-KILLS = "crash-of-one", "crash-of-all"
+    rolling_restart, full_restart, crash_of_one, crash_of_all, lost_responses, late_retries, cut,
+    split)}
+KILLS = "crash-of-one", "crash-of-all", "late-retries"
