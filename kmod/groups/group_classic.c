@@ -694,9 +694,12 @@ static s16 kbr_group_join_consumer(struct kbr_group *group, struct kbr_group_mem
 				   const struct kbr_group_join *join, s64 now,
 				   struct kbr_group_wait *wait)
 {
-	struct kbr_group_member *joined;
+	struct kbr_group_member *joined = NULL;
 	s16 code = kbr_consumer_join_locked(group, member, join, now, &joined);
 
+	/* A new member that does not fit would keep the others' targets from fitting. */
+	if (code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED && joined && !member)
+		kbr_consumer_gone_locked(group, joined, code, now);
 	if (code)
 		return code;
 	kbr_group_wait_for(group, joined, wait);
@@ -748,7 +751,7 @@ static s16 kbr_group_do_join(struct kbr_group *group, const struct kbr_group_joi
 		return kbr_group_join_static(group, member, join, now, wait);
 	if (group->members_count + (promise ? 0 : group->promised_count) >= kbr_group_size_max(group))
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	if (!promise && !kbr_group_admits_member(group))
+	if (!kbr_group_admits_member(group, promise))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (!promise && join->id_first && join->id.instance_id.len < 0)
 		code = kbr_group_promise(group, join, now, id);

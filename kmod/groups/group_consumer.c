@@ -813,10 +813,6 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	struct kbr_consumer_member *ext;
 	s16 code;
 
-	if (join && !kbr_group_member_find(&group->members, &beat->member_id) &&
-	    !kbr_group_member_find_instance(group, &beat->instance_id) &&
-	    !kbr_group_admits_member(group))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_consumer_enter(group, beat, now, &answer->why);
 	if (!code && !kbr_consumer_regex_fits_locked(group->consumer, &beat->regex)) {
 		answer->why = "the group's members have too many different regular expressions";
@@ -835,10 +831,12 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	/* The client missed the response with its current epoch, so send the assignment again. */
 	if (beat->epoch != ext->epoch)
 		ext->told = false;
-	kbr_consumer_alive(member, beat->session_ms, now);
 	/* Force a new group to epoch 1, because epoch 0 in a heartbeat means "join". */
 	changed = !group->consumer->epoch;
 	code = kbr_consumer_update(group, member, beat, &changed);
+	/* A member that is always refused cannot learn of a revocation, so its session must end. */
+	if (!code || join)
+		kbr_consumer_alive(member, beat->session_ms, now);
 	if (code)
 		return code;
 	changed |= kbr_consumer_regexes_update_locked(group, found, now);
@@ -866,17 +864,27 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	return 0;
 }
 
-/* Remove a new member if the client will not learn its generated id: the client's retry adds a second member. */
-static void kbr_consumer_drop_untold(struct kbr_group *group, const struct kbr_consumer_beat *beat,
-				     struct kbr_consumer_answer *answer, s64 now)
+/*
+ * Handle a new member's first heartbeat. A member that does not fit must not stay, or the others'
+ * targets would not fit either. Nor must one that does not learn its id: its retry adds another.
+ */
+static s16 kbr_consumer_first_beat(struct kbr_group *group, const struct kbr_consumer_beat *beat,
+				   struct list_head *found, s64 now,
+				   struct kbr_consumer_answer *answer)
 {
-	struct kbr_group_member *member = NULL;
+	bool nameless = !beat->member_id.len && beat->instance_id.len < 0;
+	struct kbr_group_member *member;
+	s16 code;
 
-	if (!beat->member_id.len && beat->instance_id.len < 0)
-		member = kbr_group_member_find(&group->members, &answer->member_id);
-	answer->member_id = beat->member_id;
+	if (!kbr_group_admits_member(group, false))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	code = kbr_consumer_do_beat(group, beat, found, now, answer);
+	if (!code || (code != KBR_KAFKA_GROUP_MAX_SIZE_REACHED && !nameless))
+		return code;
+	member = kbr_group_member_find(&group->members, &answer->member_id);
 	if (member)
 		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
+	return code;
 }
 
 /*
@@ -906,8 +914,8 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 		.epoch = beat->epoch,
 	};
 	struct kbr_group_config config;
+	bool first, waits;
 	LIST_HEAD(found);
-	bool waits;
 
 	kbr_group_config_get(group->groups->broker, &group->name, 0, &config);
 	answer.heartbeat_ms = config.consumer_heartbeat_ms;
@@ -918,10 +926,14 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
 	kbr_group_tick_locked(group, now);
+	first = beat->epoch == KBR_CONSUMER_JOIN &&
+		!kbr_group_member_find(&group->members, &beat->member_id) &&
+		!kbr_group_member_find_instance(group, &beat->instance_id);
 	if (!answer.code)
-		answer.code = kbr_consumer_do_beat(group, beat, &found, now, &answer);
+		answer.code = first ? kbr_consumer_first_beat(group, beat, &found, now, &answer) :
+				      kbr_consumer_do_beat(group, beat, &found, now, &answer);
 	if (answer.code) {
-		kbr_consumer_drop_untold(group, beat, &answer, now);
+		answer.member_id = beat->member_id;
 		answer.epoch = 0;
 	}
 	kbr_consumer_set_state_locked(group);

@@ -121,11 +121,11 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 	return kbr_group_members_have_room(group, 0);
 }
 
-bool kbr_group_admits_member(const struct kbr_group *group)
+bool kbr_group_admits_member(const struct kbr_group *group, bool promised)
 {
-	s64 reserve = kbr_groups_max(group->groups) / 256;
+	s64 reserve = max_t(s64, kbr_groups_max(group->groups) / 256, SZ_4K);
 
-	return kbr_group_members_have_room(group, max_t(s64, reserve, SZ_4K));
+	return kbr_group_members_have_room(group, promised ? reserve / 2 : reserve);
 }
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)

@@ -40,9 +40,10 @@ bool kbr_group_members_fit(const struct kbr_group *group);
  * kbr_group_admits_member() - is a reserve free for a new member, and for others that grow?
  *
  * If not, the member retries, and the group stays as it is. A refusal in the middle of a join must
- * be final instead, because each attempt would make the other members rebalance.
+ * be final instead, because each attempt would make the other members rebalance. A member that was
+ * @promised an id has used a part of the reserve for that, and needs only half.
  */
-bool kbr_group_admits_member(const struct kbr_group *group);
+bool kbr_group_admits_member(const struct kbr_group *group, bool promised);
 /** kbr_group_members_may_grow() - would member memory stay within its limit with @bytes more? */
 bool kbr_group_members_may_grow(struct kbr_group *group, ssize_t bytes);
 

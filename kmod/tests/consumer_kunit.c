@@ -464,6 +464,71 @@ static void kbr_cgt_test_join_memory(struct kunit *test)
 	kbr_cgt_join_without_room(test, true);
 }
 
+/* A new member whose partitions do not fit is refused, and then is in nobody's way. */
+static void kbr_cgt_join_too_wide(struct kunit *test, bool classic)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_cgt_client a = { .gt = gt }, b = { .gt = gt, .id = "b", .regex = "wide" };
+	struct kbr_gt_member old = { .gt = gt, .reads = "wide" };
+	s64 bytes;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "wide", 1000, NULL, NULL), 0);
+	kbr_cgt_quiet(test, &a, 1);
+	bytes = atomic64_read(&gt->broker->groups->member_bytes);
+	WRITE_ONCE(gt->broker->config.group_memory_max, 2 * (bytes + 6 * SZ_1K));
+	if (classic)
+		KUNIT_ASSERT_TRUE(test, kbr_gt_join(&old, false));
+	KUNIT_EXPECT_EQ(test, classic ? old.code : kbr_cgt_beat(&b),
+			KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	b = (struct kbr_cgt_client){ .gt = gt, .id = "small" };
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&b), 0);
+	KUNIT_EXPECT_EQ(test, gt->group->members_count, 2);
+	kbr_gt_end(gt);
+}
+
+static void kbr_cgt_test_wide_memory(struct kunit *test)
+{
+	kbr_cgt_join_too_wide(test, false);
+	kbr_cgt_join_too_wide(test, true);
+}
+
+/* A member with a promised id also waits, if others have taken the memory meanwhile. */
+static void kbr_cgt_test_promise_memory(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_gt_member m = { .gt = gt, .reads = "t" };
+	u64 limit = gt->broker->config.group_memory_max;
+
+	KUNIT_ASSERT_TRUE(test, kbr_gt_join(&m, true));
+	KUNIT_ASSERT_EQ(test, m.code, KBR_KAFKA_MEMBER_ID_REQUIRED);
+	WRITE_ONCE(gt->broker->config.group_memory_max,
+		   2 * atomic64_read(&gt->broker->groups->member_bytes));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_join(&m, true));
+	KUNIT_EXPECT_EQ(test, m.code, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_rejoin(&m));
+	KUNIT_EXPECT_EQ(test, m.code, 0);
+	kbr_gt_end(gt);
+}
+
+/* A member whose new subscription does not fit keeps its partitions only for one session. */
+static void kbr_cgt_test_growth_memory(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_cgt_client c = { .gt = gt };
+
+	kbr_cgt_quiet(test, &c, 1);
+	WRITE_ONCE(gt->broker->config.group_memory_max,
+		   2 * atomic64_read(&gt->broker->groups->member_bytes));
+	c.regex = "t.*";
+	c.full = true;
+	kbr_gt_pass(gt, KBR_CONSUMER_SESSION_MS - 1);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	kbr_gt_pass(gt, 1);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_UNKNOWN_MEMBER_ID);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_rebalance),
 	KUNIT_CASE(kbr_cgt_test_timeouts),
@@ -478,6 +543,9 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_lost_answers),
 	KUNIT_CASE(kbr_cgt_test_regex_memory),
 	KUNIT_CASE(kbr_cgt_test_join_memory),
+	KUNIT_CASE(kbr_cgt_test_wide_memory),
+	KUNIT_CASE(kbr_cgt_test_promise_memory),
+	KUNIT_CASE(kbr_cgt_test_growth_memory),
 	{}
 };
 
